@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "snapshots.h"
+#include "pages.h"
 #include "lib/ops/kv.h"
 
 #define LARGE	50000u		/* size of a value that does not fit into one LMDB page */
@@ -123,8 +124,8 @@ static bool take_image(struct pbft_store *st, struct pbft_snapshot *s,
 		u8 *page = NULL, *index = NULL;
 		u64 plen = 0, ilen = 0;
 
-		if (pbft_page_encode(st, &s->view, i, &page, &plen) ||
-		    pbft_page_index(st, &s->view, i, &index, &ilen) ||
+		if (test_encode(st, &s->view, i, false, &page, &plen) ||
+		    test_encode(st, &s->view, i, true, &index, &ilen) ||
 		    pbft_page_verify(i, &s->tree.page[i], page, plen) ||
 		    (!s->tree.page[i].summed &&
 		     !pbft_page_index_ok(i, &s->tree.page[i], index, ilen))) {

@@ -12,6 +12,7 @@
 #include "lib/util/clock.h"
 #include "store/install.h"
 #include "store/offline.h"
+#include "store/page_reader.h"
 
 #define CHUNK		(256u << 10)
 #define WRITEBACK	(1u << 20)
@@ -101,18 +102,12 @@ static int put_record(struct writer *w, enum pbft_snap_type type, const struct p
 
 static int put_sessions(struct writer *w, u32 page)
 {
-	struct pbft_page_entry e, prev = { 0 };
-	struct pbft_kv_reader r;
-	u8 *data;
-	u64 len;
-	int ret, rc = store_failed(w, pbft_page_encode(w->st, &w->view, page, &data, &len));
+	struct pbft_page_reader r;
+	int ret, rc = store_failed(w, pbft_page_open(&r, w->st, &w->view, page));
 
-	if (rc)
-		return rc;
-	pbft_kv_read_init(&r, data, len);
-	while (!rc && (ret = pbft_page_next(&r, page, &prev, &e)))
-		rc = ret < 0 ? store_failed(w, ret) : put_record(w, PBFT_SNAP_SESSION, &e);
-	free(data);
+	while (!rc && (ret = pbft_page_read(&r)))
+		rc = ret < 0 ? store_failed(w, ret) : put_record(w, PBFT_SNAP_SESSION, &r.at);
+	pbft_page_close(&r);
 	return rc;
 }
 

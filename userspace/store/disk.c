@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -102,4 +103,55 @@ static int sync_dir(struct pbft_store *st, const char *name)
 int pbft_store_sync_dirs(struct pbft_store *st)
 {
 	return sync_dir(st, "") ?: sync_dir(st, "/..");
+}
+
+static int open_nameless(const char *dir)
+{
+	char path[PATH_MAX];
+	int fd = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+
+	if (fd >= 0 || errno != EOPNOTSUPP)
+		return fd;
+	snprintf(path, sizeof(path), "%s/page.XXXXXX", dir);
+	fd = mkostemp(path, O_CLOEXEC);
+	if (fd >= 0)
+		unlink(path);
+	return fd;
+}
+
+void *pbft_scratch_alloc(struct pbft_store *st, u64 len)
+{
+	const char *dir = st->opts.dir;
+	void *buf = NULL;
+	int fd, rc;
+
+	if (len <= PBFT_SCRATCH_HEAP) {
+		buf = calloc(1, len + 1);
+		if (!buf)
+			pbft_store_no_memory(st, "a page");
+		return buf;
+	}
+	mdb_env_get_path(st->env, &dir);
+	fd = open_nameless(dir);
+	/* Reserve the space, because a write to a mapping on a full disk would raise SIGBUS. */
+	rc = fd < 0 ? errno : posix_fallocate(fd, 0, len);
+	if (!rc)
+		buf = mmap(NULL, len, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	if (buf == MAP_FAILED)
+		rc = errno;
+	if (fd >= 0)
+		close(fd);
+	if (!rc)
+		return buf;
+	snprintf(st->err, sizeof(st->err), "%s: cannot make a temporary file of %llu bytes for a page: %s",
+		 st->opts.dir, (unsigned long long)len, strerror(rc));
+	return NULL;
+}
+
+void pbft_scratch_free(void *buf, u64 len)
+{
+	if (len <= PBFT_SCRATCH_HEAP)
+		free(buf);
+	else if (buf)
+		munmap(buf, len);
 }

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include "lib/util/bytes.h"
 #include "lib/ops/kv.h"
+#include "page_reader.h"
 #include "page_reuse.h"
 #include "sums.h"
 
@@ -301,35 +302,43 @@ static int encode_session(struct pbft_store *st, const struct pbft_view *v,
 	return err;
 }
 
-int pbft_page_encode(struct pbft_store *st, const struct pbft_view *v, u32 page,
-		     u8 **out, u64 *len)
+int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_view *v,
+			   const struct pbft_leaf_walk *w, bool index, struct pbft_bytes *o)
 {
-	struct pbft_bytes o = { 0 };
-	struct pbft_leaf_walk w;
-	int ret = pbft_walk_start(st, v, page, &w);
+	const u8 *key = (const u8 *)w->key.mv_data + 2, *bytes;
+	const u32 klen = w->key.mv_size - 2;
+	u64 len;
+	int err;
 
-	if (ret)
-		return ret;
-	while ((ret = pbft_walk_next(st, &w)) > 0) {
-		const u8 *key = (const u8 *)w.key.mv_data + 2;
-		u32 klen = w.key.mv_size - 2;
+	if (!index)
+		return pbft_bytes_le32(o, klen) ?: pbft_bytes_add(o, key, klen) ?:
+		       (pbft_tree_page_space(w->page) == PBFT_SPACE_KV ?
+				encode_kv(st, v, key, klen, o) : encode_session(st, v, key, o));
+	pbft_page_sum_start(&st->sum, w->page, false);
+	err = sum_entry(st, v, w, &st->sum) ?: (st->sum.nomem ? -ENOMEM : 0);
+	if (err)
+		return err;
+	bytes = pbft_page_sum_index(&st->sum, &len);
+	return pbft_bytes_add(o, bytes, len);
+}
 
-		ret = pbft_bytes_le32(&o, klen) ?: pbft_bytes_add(&o, key, klen);
-		if (!ret)
-			ret = pbft_tree_page_space(page) == PBFT_SPACE_KV ?
-				      encode_kv(st, v, key, klen, &o) :
-				      encode_session(st, v, key, &o);
-		if (ret)
-			break;
+int pbft_page_entry_len(struct pbft_store *st, const struct pbft_view *v,
+			const struct pbft_leaf_walk *w, bool index, u64 *len)
+{
+	const u8 *key = (const u8 *)w->key.mv_data + 2;
+	const u32 klen = w->key.mv_size - 2;
+	MDB_val val = { .mv_size = PBFT_DIGEST_LEN };
+	struct session_sum s;
+	int err = 0;
+
+	if (!index && pbft_tree_page_space(w->page) == PBFT_SPACE_KV) {
+		err = load_value(st, v, key, klen, &val);
+	} else if (!index) {
+		err = sum_session(st, v, key, &s);
+		val.mv_size = err ? 0 : s.vlen;
 	}
-	pbft_walk_end(&w);
-	if (ret) {
-		free(o.buf);
-		return ret;
-	}
-	*out = o.buf;
-	*len = o.len;
-	return 0;
+	*len = 2 * sizeof(__le32) + klen + val.mv_size;
+	return err;
 }
 
 /* ---- decoding --------------------------------------------------------------------- */
@@ -436,68 +445,6 @@ int pbft_page_entry_digest(u32 page, const struct pbft_page_entry *e,
 		session_sum_done(&s, vhash);
 	}
 	return 0;
-}
-
-/*
- * Check the encoded page @data against @want. Values that the local state @st already has are not
- * hashed again; if @st is NULL, every value is hashed.
- */
-static int verify(struct pbft_store *st, struct pbft_page_sum *sum, u32 page,
-		  const struct pbft_tree_node *want, const void *data, u64 len)
-{
-	struct pbft_tree_node got;
-	struct pbft_page_entry e, prev = { 0 };
-	struct pbft_kv_reader r;
-	struct pbft_digest vhash;
-	int ret;
-
-	if (len != want->size || len > U32_MAX)
-		return -EBADMSG;
-	pbft_kv_read_init(&r, data, len);
-	pbft_page_sum_start(sum, page, want->summed);
-	while ((ret = pbft_page_next(&r, page, &prev, &e)) > 0) {
-		ret = pbft_known_entry(st, page, &e, &vhash) ?
-			      0 :
-			      pbft_page_entry_digest(page, &e, &vhash);
-		if (ret)
-			break;
-		pbft_page_sum_add(sum, e.key, e.klen, e.vlen, &vhash);
-	}
-	if (!ret)
-		ret = pbft_page_sum_done(sum, &got);
-	if (!ret && (got.index != want->index ||
-		     !pbft_digest_eq(&got.digest, &want->digest)))
-		ret = -EBADMSG;
-	return ret;
-}
-
-int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
-		     const void *data, u64 len)
-{
-	struct pbft_page_sum sum = { 0 };
-	int ret = verify(NULL, &sum, page, want, data, len);
-
-	pbft_page_sum_free(&sum);
-	return ret;
-}
-
-int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tree_node *want,
-			   const void *data, u64 len)
-{
-	const bool mine = pbft_store_idle(st) && test_bit(page, st->sound);
-	int ret = (mine ? pbft_store_begin(st) : 0) ?: verify(st, &st->sum, page, want, data, len);
-
-	if (mine)
-		pbft_store_abort(st);
-	/*
-	 * The check above has reused value digests from our own state, which may be corrupt. Hash
-	 * every value before blaming the peer.
-	 */
-	if (ret == -EBADMSG && test_bit(page, st->sound)) {
-		__clear_bit(page, st->sound);
-		ret = verify(NULL, &st->sum, page, want, data, len);
-	}
-	return ret;
 }
 
 /* ---- installing ----------------------------------------------------------------- */
@@ -622,24 +569,13 @@ int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_p
 	       pbft_store_put(st, st->leaf, lk.b, lk.len, "", 0);
 }
 
-int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len)
+int pbft_page_clear(struct pbft_store *st, u32 page)
 {
-	struct pbft_page_entry e, prev = { 0 };
-	struct pbft_kv_reader r;
-	int ret = pbft_store_begin(st) ?: pbft_sums_load(st) ?: clear_page(st, page);
+	const int err = pbft_store_begin(st) ?: pbft_sums_load(st) ?: clear_page(st, page);
 
-	if (ret)
-		return ret;
-	pbft_sums_invalidate(st, page);
-	pbft_kv_read_init(&r, data, len);
-	while ((ret = pbft_page_next(&r, page, &prev, &e)) > 0) {
-		ret = pbft_page_install_entry(st, page, &e, NULL);
-		if (ret)
-			break;
-	}
-	if (ret == -EBADMSG)
-		return pbft_store_damaged(st, "a staged page is malformed");
-	return ret;
+	if (!err)
+		pbft_sums_invalidate(st, page);
+	return err;
 }
 
 /* ---- iterating over a session's replies -------------------------------------------- */

@@ -82,11 +82,14 @@ struct pbft_leaf_walk {
 	u32 page, at;		/* @at: index of the next undo record in view.past */
 	u8 prefix[2];
 	enum { PBFT_WALK_FIRST, PBFT_WALK_NEXT, PBFT_WALK_AT, PBFT_WALK_END } state;
-	MDB_val ckey, cval;	/* the record at the cursor @cur */
+	MDB_val ckey, cval;	/* the record at the cursor @cur; at first, the key to seek */
 };
 
 int pbft_walk_start(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		    struct pbft_leaf_walk *w);
+struct pbft_leaf_key;
+/* Let a new walk begin at @key, which must stay valid until the first entry is read. */
+void pbft_walk_seek(struct pbft_leaf_walk *w, const struct pbft_leaf_key *key);
 /* Advance to the next entry, in w->key and w->val. Return 1, 0 at the end, or -errno. */
 int pbft_walk_next(struct pbft_store *st, struct pbft_leaf_walk *w);
 void pbft_walk_end(struct pbft_leaf_walk *w);

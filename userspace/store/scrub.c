@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include "lib/ops/kv.h"
+#include "page_reader.h"
 #include "scrub.h"
 
 int pbft_scrub_put(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t klen,
@@ -50,12 +50,13 @@ bool pbft_scrub_tree(const struct pbft_snapshot *s)
 static int check_bytes(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		       const struct pbft_tree_node *want, u64 *bytes)
 {
-	u8 *data = NULL;
-	int err = pbft_page_encode(st, v, page, &data, bytes);
+	struct pbft_page_sum sum = { 0 };
+	struct pbft_page_reader r;
+	const int err = pbft_page_open(&r, st, v, page) ?: pbft_page_check(&r, want, &sum, NULL);
 
-	if (!err)
-		err = pbft_page_verify(page, want, data, *bytes);
-	free(data);
+	*bytes = sum.size;
+	pbft_page_close(&r);
+	pbft_page_sum_free(&sum);
 	return err;
 }
 

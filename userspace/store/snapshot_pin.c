@@ -12,6 +12,8 @@
 
 #define PIN_IDLE	(3 * NSEC_PER_SEC)
 #define PIN_TIME	(60 * NSEC_PER_SEC)
+#define HASH_RATE	(64u << 20)
+#define FETCH_RATE	(1u << 20)
 /*
  * A pinned snapshot is released if the database file grows beyond three times the size of the
  * stored keys and values, plus this many bytes. exceeds_budget() has the exact limit.
@@ -28,16 +30,30 @@ static u64 file_bytes(const struct pbft_store *st)
 	return (u64)info.me_last_pgno * stat.ms_psize;
 }
 
+/*
+ * A peer cannot resume a page from another snapshot, and sends no request while it verifies one. So
+ * the time limits grow with the largest page of @s, by the time that it takes at @rate bytes/s.
+ */
+static u64 page_time(const struct pbft_snapshot *s, u64 rate)
+{
+	u64 largest = 0;
+
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
+		largest = max(largest, s->tree.page[i].size);
+	return largest / rate * NSEC_PER_SEC;
+}
+
 static bool wanted(const struct pbft_snapshot *s, u64 now)
 {
-	return s->asked_at && now < s->asked_at + PIN_IDLE;
+	return s->asked_at && now < s->asked_at + PIN_IDLE + page_time(s, HASH_RATE);
 }
 
 static bool exceeds_budget(const struct pbft_store *st, const struct pbft_pin *pin, u64 now)
 {
 	const u64 most = min_t(u64, PIN_BYTES + 3 * st->used, st->opts.space / 2);
 
-	return now > pin->since + PIN_TIME || file_bytes(st) > max(pin->file_bytes, most);
+	return now > pin->since + PIN_TIME + page_time(pin->snap, FETCH_RATE) ||
+	       file_bytes(st) > max(pin->file_bytes, most);
 }
 
 bool pbft_store_pin(struct pbft_store *st, struct pbft_snapshot *s, u64 now)

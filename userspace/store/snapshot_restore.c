@@ -131,6 +131,13 @@ int pbft_walk_start(struct pbft_store *st, const struct pbft_view *v, u32 page,
 	return rc ? pbft_store_fail(st, "read a page", rc) : 0;
 }
 
+void pbft_walk_seek(struct pbft_leaf_walk *w, const struct pbft_leaf_key *key)
+{
+	w->ckey = (MDB_val){ key->len, (void *)key->b };
+	if (w->view.past)
+		w->at = lower_bound(w->view.past, 0, PBFT_TABLE_LEAF, key->b, key->len);
+}
+
 void pbft_walk_end(struct pbft_leaf_walk *w)
 {
 	mdb_cursor_close(w->cur);
@@ -144,7 +151,7 @@ static int fetch(struct pbft_store *st, struct pbft_leaf_walk *w)
 
 	if (w->state != PBFT_WALK_FIRST && w->state != PBFT_WALK_NEXT)
 		return 0;
-	if (first) {
+	if (first && !w->ckey.mv_size) {
 		w->ckey.mv_size = sizeof(w->prefix);
 		w->ckey.mv_data = w->prefix;
 	}

@@ -2,16 +2,20 @@
 /*
  * Keeps (stages) the fetched and verified pages of a state transfer until all have arrived. Up to
  * HELD_MAX bytes are held in memory, so that they are hashed and written only once. The others are
- * kept in a database table.
+ * kept in a database table, except for very large ones. LMDB would hold such a value in memory until
+ * it commits, so they stay in their temporary files, and a restart loses them.
  */
 #include <errno.h>
 #include <malloc.h>
 #include "install.h"
 
 #define HELD_MAX	(32ull << 20)
+#define STORED_MAX	(32ull << 20)	/* the largest page in the database table */
 
 static void free_staged_page(struct pbft_store *st, u32 page)
 {
+	pbft_scratch_free(st->mapped[page], st->stage_node[page].size);
+	st->mapped[page] = NULL;
 	if (!st->held[page])
 		return;
 	st->held_bytes -= st->stage_node[page].size + st->stage_node[page].index;
@@ -31,7 +35,8 @@ bool pbft_store_stage_in_memory(struct pbft_store *st, u32 page, const struct pb
 {
 	u64 len;
 	const u8 *index = pbft_page_sum_index(sum, &len);
-	u8 *both = st->held_bytes + node->size + len > HELD_MAX ? NULL :
+	u8 *both = !index || node->size > PBFT_SCRATCH_HEAP ||
+		   st->held_bytes + node->size + len > HELD_MAX ? NULL :
 		   realloc(*data, node->size + len + 1);
 
 	if (!both)
@@ -41,6 +46,19 @@ bool pbft_store_stage_in_memory(struct pbft_store *st, u32 page, const struct pb
 	free_staged_page(st, page);
 	st->held[page] = both;
 	st->held_bytes += node->size + len;
+	st->staged[page] = true;
+	st->stage_node[page] = *node;
+	return true;
+}
+
+bool pbft_store_stage_large(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
+			    u8 **data)
+{
+	if (node->size <= STORED_MAX)
+		return false;
+	free_staged_page(st, page);
+	st->mapped[page] = *data;
+	*data = NULL;
 	st->staged[page] = true;
 	st->stage_node[page] = *node;
 	return true;
@@ -100,7 +118,7 @@ int pbft_store_staged_in(struct pbft_store *st, MDB_txn *txn, u32 page, const u8
 	MDB_val v;
 	int err;
 
-	*data = st->held[page];
+	*data = st->held[page] ?: st->mapped[page];
 	if (*data)
 		return 0;
 	pbft_be16(key, page);

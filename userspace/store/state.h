@@ -283,6 +283,7 @@ struct pbft_store {
 	 */
 	u8 *held[PBFT_TREE_PAGES];
 	u64 held_bytes;
+	u8 *mapped[PBFT_TREE_PAGES];	/* other such pages, in temporary files */
 	struct pbft_pin pins[PBFT_PINS];
 	u64 used, limit;	/* bytes of keys and values, and their limit */
 	/*

@@ -266,26 +266,19 @@ void pbft_store_unpin(struct pbft_store *st, u64 now);
 
 /* ---- pages (page.c) ------------------------------------------------------ */
 
-/*
- * Encode the entries of a Merkle tree page for a peer. The caller frees *@out. Here and below, a
- * NULL @v means the state in the open transaction.
- */
-int pbft_page_encode(struct pbft_store *st, const struct pbft_view *v, u32 page,
-		     u8 **out, u64 *len);
+/* In the functions below, a NULL view @v means the state in the open transaction. */
+
 /*
  * Check that the untrusted @data is the encoding of @page with the digest and size in @want. Return
  * 0, -EBADMSG if it is not, or -ENOMEM.
  */
 int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
 		     const void *data, u64 len);
-/* Replace @page in the open transaction. This checks the format of @data, but not its digest. */
-int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len);
-/* Encode a page's index. Each entry is le32 key length, le32 value length, key, value digest. */
-int pbft_page_index(struct pbft_store *st, const struct pbft_view *v, u32 page,
-		    u8 **out, u64 *len);
+/* Delete all entries of @page in the open transaction. */
+int pbft_page_clear(struct pbft_store *st, u32 page);
 /**
  * pbft_page_prefill() - fill in a page that is being fetched with the values that we already have
- * @index: the page's keys and value digests, from a peer's pbft_page_index(); verified by
+ * @index: the page's keys and value digests, from a peer; verified by
  *	pbft_page_index_ok() against @want
  * @buf: want->size bytes; everything but the missing values is filled in
  * @missing: called for each byte range that neither the local state nor a staged page has
@@ -304,6 +297,17 @@ int pbft_page_compute(struct pbft_store *st, const struct pbft_view *v, u32 page
  * the page's hash is updated incrementally (sums.h).
  */
 int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *out);
+
+/* ---- buffers that grow with a page (disk.c) --------------------------------- */
+
+#define PBFT_SCRATCH_HEAP	(4u << 20)
+
+/*
+ * Allocate @len zero bytes. Up to PBFT_SCRATCH_HEAP they come from malloc(). A larger buffer maps
+ * a nameless file beside the database, so the kernel can evict it. Return NULL with st->err set.
+ */
+void *pbft_scratch_alloc(struct pbft_store *st, u64 len);
+void pbft_scratch_free(void *buf, u64 len);
 
 /* ---- fetched states (stage.c, replace/install.c) ---------------------------- */
 
@@ -324,6 +328,12 @@ int pbft_store_stage(struct pbft_store *st, u32 page,
  */
 bool pbft_store_stage_in_memory(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
 				u8 **data, const struct pbft_page_sum *sum);
+/*
+ * Keep a fetched page that is too large for the database in its buffer from pbft_scratch_alloc(),
+ * which the store takes over. Return false, and do nothing, for a smaller page.
+ */
+bool pbft_store_stage_large(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
+			    u8 **data);
 /* Move the fetched pages that are kept in memory into the open transaction. */
 int pbft_store_spill(struct pbft_store *st);
 /*

@@ -10,6 +10,7 @@
  */
 #include <stdlib.h>
 #include "../lib/db.h"
+#include "../../unit/pages.h"
 
 static struct fuzz_db db;
 
@@ -151,7 +152,7 @@ static void encode_pages(struct pbft_store *st, const struct pbft_view *v)
 
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
 		data = NULL;
-		if (pbft_page_encode(st, v, i, &data, &len))
+		if (test_encode(st, v, i, false, &data, &len))
 			continue;
 		if (len && !pbft_page_compute(st, v, i, &node) && node.size == len)
 			(void)!pbft_page_verify(i, &node, data, len);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Tests installing a fetched state that is too large for one LMDB transaction: how much memory that
- * takes, and what happens after a failure between two of the transactions.
+ * takes, and what happens after a failure between two of the transactions. Also tests a state whose
+ * keys all belong to one page. TEST_PAGE_MB sets the size of that page, for example to 4400.
  */
 #include <errno.h>
 #include <malloc.h>
@@ -9,7 +10,9 @@
 #include <stdlib.h>
 
 #include "../kvstore.h"
+#include "../pages.h"
 #include "store/install.h"
+#include "store/scrub.h"
 #include "../tap.h"
 #include "../xfer-net.h"
 
@@ -79,7 +82,7 @@ static int transfer(struct pbft_store *src)
 		u64 len;
 
 		if (!pbft_store_has_page(sink, i, &s->tree.page[i]))
-			err = pbft_page_encode(src, &s->view, i, &data, &len) ?:
+			err = test_encode(src, &s->view, i, false, &data, &len) ?:
 			      pbft_store_stage(sink, i, &s->tree.page[i], data) ?:
 			      i % 64 ? 0 : pbft_store_commit(sink);
 		free(data);
@@ -158,7 +161,7 @@ static void test_corrupt_page(struct pbft_store *src)
 	test_fill(sink, 20, 5);
 	while (!s->tree.page[page].size)
 		page--;
-	if (!pbft_page_encode(src, &s->view, page, &data, &len)) {
+	if (!test_encode(src, &s->view, page, false, &data, &len)) {
 		data[len - 1] ^= 1;
 		pbft_store_stage(sink, page, &s->tree.page[page], data);
 		free(data);
@@ -170,8 +173,125 @@ static void test_corrupt_page(struct pbft_store *src)
 	pbft_store_close(sink);
 }
 
+/* ---- one large page ----------------------------------------------------------------- */
+
+#define PAGE	7
+
+/* Put @size bytes under every @stride-th of the first @count keys of PAGE, and take a snapshot. */
+static void fill_page(struct pbft_store *st, u32 count, u32 stride, u32 size, u8 version)
+{
+	static u8 op[PBFT_OP_MAX], value[PBFT_KV_VALUE_MAX];
+	static u32 *keys, known, candidate;
+	struct pbft_store_results res = { 0 };
+	struct pbft_digest root;
+	int err = 0;
+
+	keys = realloc(keys, max(count, known) * sizeof(*keys));
+	for (; known < count; candidate++)
+		if (pbft_tree_page_of(PBFT_SPACE_KV, &candidate, sizeof(candidate)) == PAGE)
+			keys[known++] = candidate;
+	for (u32 i = 0; !err && i < count; i += stride) {
+		const struct pbft_log_head head = { .seq = st->head.seq + 1 };
+		struct pbft_store_req req = { 500, 1, head.seq, op, 0 };
+
+		memset(value, i + version, size);
+		req.op_len = pbft_kv_put(op, sizeof(op), &keys[i], sizeof(*keys), value, size);
+		err = pbft_store_apply(st, &head, &req, 1, &res) ?:
+		      head.seq % 256 ? 0 : pbft_store_commit(st);
+		res.len = 0;
+		res.count = 0;
+	}
+	pbft_store_results_free(&res);
+	if (err || pbft_store_checkpoint(st, &root)) {
+		printf("Bail out! %s\n", st->err);
+		exit(1);
+	}
+}
+
+/*
+ * Fetch the snapshot @s of @src. If it is not the newest, name the newest as the next target, as a
+ * running cluster does. Return by how much the heap grew before the installation, in MB.
+ */
+static size_t fetch_page(struct pbft_store *src, const struct pbft_snapshot *s)
+{
+	const struct pbft_log_head head = { .seq = s->seq };
+	const u64 end = now + 3600000 * MS;
+	const size_t before = allocated();
+	size_t most = before;
+
+	if (pbft_xfer_fetch(peers[0].x, now, &head, &s->tree.root.digest, 0xe) ||
+	    pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe))
+		return SIZE_MAX;
+	while (now < end && step())
+		if (now / MS % 16 == 0)
+			most = max(most, allocated());
+	print_cost("one page");
+	return (most - before) >> 20;
+}
+
+/* Damage the last value of PAGE in "sink", and repair it from the copy that @src has. */
+static void test_large_repair(struct pbft_store *src)
+{
+	const struct pbft_tree_node *want = &src->tree.page[PAGE];
+	struct pbft_page_reader r;
+	u64 bytes, len, off = 0;
+	u8 *copy = pbft_scratch_alloc(src, want->size), key[4] = { 0 };
+	int repaired;
+
+	pbft_page_open(&r, src, &src->snapshots[src->n_snapshots - 1]->view, PAGE);
+	for (; copy && pbft_page_read(&r) > 0; off += len) {
+		const u8 *entry = pbft_entry_bytes(&r.at, &len);
+
+		memcpy(copy + off, entry, len);
+		memcpy(key, r.at.key, sizeof(key));
+	}
+	pbft_page_close(&r);
+	ok(!pbft_store_begin(sink) && !pbft_scrub_put(sink, sink->kv, key, sizeof(key), "bad", 3) &&
+	   pbft_scrub_entries(sink, NULL, PAGE, want, &bytes) > 0,
+	   "scrubbing finds a damaged value at the end of the page");
+	repaired = pbft_scrub_repair(sink, sink->snapshots[sink->n_snapshots - 1], PAGE, copy, off);
+	ok(repaired == 1 && same_state(src, sink), "the value is repaired: %s", sink->err);
+	pbft_scratch_free(copy, want->size);
+}
+
+static void test_large_page(u32 format, u32 megabytes)
+{
+	const u32 count = megabytes * MB;
+	const struct pbft_xfer_stats *stats;
+	struct pbft_store *src;
+	size_t grown;
+	u64 size, had;
+
+	test_summed = format == 2;
+	src = test_store(format == 2 ? "page-2" : "page-1", 0);
+	sink = test_store(format == 2 ? "page-sink-2" : "page-sink-1", 1);
+	fill_page(src, count, 1, VALUE, 1);
+	fill_page(src, count, 200, VALUE - 1, 2);
+	size = src->tree.page[PAGE].size;
+	network(src, sink);
+	stats = pbft_xfer_stats(peers[0].x);
+	grown = fetch_page(src, src->snapshots[0]);
+	ok(same_state(src, sink), "format %u: a page of %llu MB is fetched: %s", format,
+	   (unsigned long long)size >> 20, sink->err);
+	ok(grown < 16, "all four daemons together need %zu MB of memory for that", grown);
+	ok(stats->installed == 2 && stats->bytes < size + size / 10,
+	   "it is sent once, although a newer checkpoint is waiting");
+
+	had = stats->bytes;
+	fill_page(src, count, 50, VALUE - 2, 3);
+	loss = 2;
+	grown = fetch_page(src, src->snapshots[src->n_snapshots - 1]);
+	ok(same_state(src, sink) && stats->bytes - had < size / 10 && grown < 16,
+	   "under loss, its changed values are fetched with %zu MB of memory", grown);
+	network_end();
+	test_large_repair(src);
+	pbft_store_close(sink);
+	pbft_store_close(src);
+}
+
 int main(void)
 {
+	const u32 megabytes = strtoul(getenv("TEST_PAGE_MB") ?: "36", NULL, 10);
 	struct pbft_store *src;
 
 	test_begin();
@@ -182,5 +302,7 @@ int main(void)
 	test_interruption(src);
 	test_corrupt_page(src);
 	pbft_store_close(src);
+	test_large_page(1, megabytes);
+	test_large_page(2, megabytes);
 	return done_testing();
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "../kvstore.h"
+#include "../pages.h"
 #include "lib/ops/kv.h"
 #include "../tap.h"
 
@@ -42,8 +43,8 @@ static const char *install(struct pbft_store *ours, struct pbft_store *theirs)
 
 		if (pbft_store_has_page(ours, page, want))
 			continue;
-		rc = pbft_page_encode(theirs, &theirs->snapshots[theirs->n_snapshots - 1]->view, page,
-				      &data, &len);
+		rc = test_encode(theirs, &theirs->snapshots[theirs->n_snapshots - 1]->view, page,
+				 false, &data, &len);
 		if (!rc) {
 			rc = pbft_store_stage(ours, page, want, data);
 			free(data);

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "../snapshots.h"
+#include "../pages.h"
 #include "../tap.h"
 
 /* ---- killing the process at a chosen LMDB commit ----------------------------------- */
@@ -367,7 +368,7 @@ static void stage(struct pbft_store *st, struct pbft_snapshot *s, bool bad)
 
 		if (pbft_store_has_page(st, i, &s->tree.page[i]))
 			continue;
-		pbft_page_encode(twin, &s->view, i, &data, &len);
+		test_encode(twin, &s->view, i, false, &data, &len);
 		pbft_store_stage(st, i, &s->tree.page[i], data);
 		free(data);
 		last = i;

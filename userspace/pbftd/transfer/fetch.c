@@ -310,6 +310,16 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 	return 0;
 }
 
+/* Nothing arrives while we or a peer pass over a whole page, so allow time for that. */
+static bool has_stalled(const struct pbft_xfer *x, u64 now)
+{
+	u64 largest = 0;
+
+	for (const struct xfer_job *j = x->jobs; j < x->jobs + XFER_JOBS; j++)
+		largest = max(largest, pbft_xfer_job_page_size(x, j));
+	return now > x->moved_at + XFER_STALL + largest / XFER_HASH_RATE * NSEC_PER_SEC;
+}
+
 /*
  * Should we abandon the checkpoint that we are fetching for a newer one? In a busy cluster, a
  * transfer that switched at every new checkpoint would never finish. So switch only if the transfer
@@ -318,7 +328,7 @@ static int switch_target(struct pbft_xfer *x, u64 now)
  */
 static bool should_switch_target(const struct pbft_xfer *x, u64 now)
 {
-	return x->superseded && (!x->active || now > x->moved_at + XFER_STALL ||
+	return x->superseded && (!x->active || has_stalled(x, now) ||
 				 2 * pbft_weight(&x->voters, x->lacking | x->silent) >
 				 pbft_weight(&x->voters, x->peers));
 }

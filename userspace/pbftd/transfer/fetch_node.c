@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include "store/page_reuse.h"
-#include "fetch_priv.h"
+#include "serve_cache.h"
 #include "sketch.h"
 
 #define RTO_MAX	(1600 * NSEC_PER_MSEC)
@@ -18,6 +18,9 @@
  */
 #define PROBE_CHUNKS	4
 #define PROBES		4
+/* Consecutive timeouts after which a node is fetched from another peer, from its beginning. */
+#define TIMEOUTS	2
+#define TIMEOUTS_LARGE	12
 /*
  * For this long after a datagram was lost, a fetch that lacks only a few chunks asks for them again
  * before its timeout.
@@ -39,13 +42,28 @@ static void add_inflight(struct pbft_xfer *x, struct xfer_job *j, int n)
 	x->asked[j->peer] += n;
 }
 
+static void free_buffers(struct pbft_xfer *x, struct xfer_job *j)
+{
+	x->job_bytes -= j->size;
+	pbft_scratch_free(j->buf, j->size);
+	pbft_scratch_free(j->state, j->chunks);
+	pbft_scratch_free(j->part, j->chunks * sizeof(*j->part));
+}
+
+u64 pbft_xfer_job_page_size(const struct pbft_xfer *x, const struct xfer_job *j)
+{
+	return j->used && j->level >= PBFT_TREE_PAGE_LEVEL ? x->target.page[j->index].size : 0;
+}
+
+static bool is_large(const struct pbft_xfer *x, const struct xfer_job *j)
+{
+	return pbft_xfer_job_page_size(x, j) > XFER_LARGE;
+}
+
 void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j)
 {
 	add_inflight(x, j, -j->inflight);
-	x->job_bytes -= j->size;
-	free(j->buf);
-	free(j->state);
-	free(j->part);
+	free_buffers(x, j);
 	memset(j, 0, sizeof(*j));
 }
 
@@ -255,29 +273,20 @@ void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 /* Allocate the buffers for the node that @j fetches. */
 static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 {
-	const struct pbft_tree_node *page = &x->target.page[j->index];
 	u32 first;
 
-	if (j->level == PBFT_TREE_PAGE_LEVEL)
-		j->size = page->size;
-	else if (j->level == PBFT_TREE_INDEX_LEVEL)
-		j->size = page->index;
-	else if (j->level == PBFT_TREE_SKETCH_LEVEL)
-		j->size = pbft_sketch_size(page->size);
+	if (j->level >= PBFT_TREE_PAGE_LEVEL)
+		j->size = pbft_xfer_encoded_size(&x->target.page[j->index], j->level);
 	else
 		j->size = pbft_tree_children(j->level, j->index, &first) *
 			  sizeof(struct pbft_tree_child);
 	x->job_bytes += j->size;
 	j->chunks = DIV_ROUND_UP(j->size, xfer_chunk_max(x));
-	/* The buffer of a page also has space for the page's index of value digests. */
-	j->buf = malloc(j->size + (j->level == PBFT_TREE_PAGE_LEVEL ? page->index : 0) + 1);
-	j->state = calloc(1, j->chunks + 1);
-	j->part = calloc(j->chunks + 1, sizeof(*j->part));
+	j->buf = pbft_scratch_alloc(x->st, j->size);
+	j->state = pbft_scratch_alloc(x->st, j->chunks);
+	j->part = pbft_scratch_alloc(x->st, j->chunks * sizeof(*j->part));
 	if (j->buf && j->state && j->part)
 		return 0;
-	snprintf(x->st->err, sizeof(x->st->err),
-		 "out of memory for a page of %llu bytes",
-		 (unsigned long long)j->size);
 	pbft_xfer_job_free(x, j);
 	return -ENOMEM;
 }
@@ -364,7 +373,7 @@ static bool same_node(const struct xfer_job *a, const struct xfer_job *b)
 static u64 hedge_delay(const struct pbft_xfer *x, const struct xfer_job *j)
 {
 	const struct xfer_job *k;
-	u64 wait = XFER_TIMEOUT;
+	u64 wait = is_large(x, j) ? RTO_MAX : XFER_TIMEOUT;
 
 	for (k = x->jobs; k < x->jobs + XFER_JOBS && wait < RTO_MAX; k++)
 		if (k != j && same_node(k, j))
@@ -405,6 +414,11 @@ int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now)
 			break;
 		j->since = now;
 		err = pbft_xfer_job_start(x, now, pbft_xfer_job_level(j), j->index);
+		/* The disk may lack the space for a second copy of a large page. */
+		if (err && is_large(x, j)) {
+			x->st->err[0] = 0;
+			return 0;
+		}
 	}
 	return err;
 }
@@ -477,7 +491,7 @@ static int deliver_page(struct pbft_xfer *x, struct xfer_job *j)
 	x->single = false;
 	x->stats.pages++;
 	err = x->ops->page(x->arg, x->page, data, len);
-	free(data);
+	pbft_scratch_free(data, len);
 	return err;
 }
 
@@ -492,7 +506,8 @@ static int receive_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	if (!err && x->single)
 		return deliver_page(x, j);
 	x->stats.pages += !err;
-	if (err || pbft_store_stage_in_memory(x->st, j->index, want, &j->buf, &x->st->sum))
+	if (err || pbft_store_stage_in_memory(x->st, j->index, want, &j->buf, &x->st->sum) ||
+	    pbft_store_stage_large(x->st, j->index, want, &j->buf))
 		return err;
 	err = pbft_store_stage(x->st, j->index, want, j->buf);
 	x->staged_bytes += want->size;
@@ -526,6 +541,7 @@ static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	const struct pbft_tree_node *want = &x->target.page[j->index];
 	struct missing m = { j, xfer_chunk_max(x) };
 	const bool sketch = j->level == PBFT_TREE_SKETCH_LEVEL;
+	const u64 index_len = j->size;
 	u8 *index = j->buf;
 	u32 i;
 	int err;
@@ -533,9 +549,8 @@ static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	if (!sketch && !pbft_page_index_ok(j->index, want, index, j->size))
 		return 1;
 	x->stats.indexes++;
-	free(j->state);
-	free(j->part);
-	x->job_bytes -= j->size;
+	j->buf = NULL;
+	free_buffers(x, j);
 	j->level = PBFT_TREE_PAGE_LEVEL;
 	err = job_memory(x, j);
 	if (!err) {
@@ -547,7 +562,7 @@ static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 			       pbft_page_prefill(x->st, j->index, want, index, j->buf,
 						 mark_missing, &m);
 	}
-	free(index);
+	pbft_scratch_free(index, index_len);
 	if (err)
 		return err == -EBADMSG ? 1 : err;
 	for (i = 0; i < j->chunks; i++)
@@ -632,6 +647,18 @@ static bool receive_chunk(struct pbft_xfer *x, struct xfer_job *j,
 	return true;
 }
 
+/*
+ * A chunk of a large page has arrived. The transfer has not stalled while steps follow each other,
+ * and no other peer is asked while they do so at a fair rate, which is 40 in a second.
+ */
+static void note_progress(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	if (j->got % XFER_STEP_CHUNKS)
+		return;
+	x->moved_at = now;
+	j->since = min(now, j->since + XFER_TIMEOUT / 8);
+}
+
 int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		       const struct pbft_xfer_hdr *h, u32 len)
 {
@@ -653,6 +680,8 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		x->rtt = x->rtt ? x->rtt - x->rtt / 8 + (now - j->begun) / 8 : now - j->begun + 1;
 	j->got++;
 	j->timeouts = 0;
+	if (is_large(x, j))
+		note_progress(x, j, now);
 	plan_probe(x, j, now);
 	x->rto -= (x->rto - XFER_TIMEOUT) / 64;
 	j->deadline = now + x->rto;
@@ -666,7 +695,8 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		 * This tree node is arriving slowly, so request it also from peers that have become
 		 * idle.
 		 */
-		return now - j->since >= XFER_TIMEOUT && pbft_xfer_job_can_start(x, now) ?
+		return now - j->since >= (is_large(x, j) ? RTO_MAX : XFER_TIMEOUT) &&
+		       pbft_xfer_job_can_start(x, now) ?
 			       pbft_xfer_advance(x, now) : 0;
 	}
 	ret = receive_node(x, j, now);
@@ -695,13 +725,16 @@ void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 		x->rto = min(x->rto * 2, RTO_MAX);
 		x->window = max(x->window / 2, (u32)XFER_WINDOW_MIN);
 	}
-	if (++j->timeouts > 2 || x->silent & BIT_ULL(j->peer)) {
+	j->timeouts++;
+	/* Other peers are asked meanwhile, so do not hurry to discard a large page's progress. */
+	if (is_large(x, j) && j->got ? j->timeouts > TIMEOUTS_LARGE :
+				       j->timeouts > TIMEOUTS || x->silent & BIT_ULL(j->peer)) {
 		x->silent |= BIT_ULL(j->peer);
 		peer_pause(x, j->peer, now);
 		pbft_xfer_job_restart(x, j, now);
 		return;
 	}
-	j->deadline = now + (x->rto << j->timeouts);
+	j->deadline = now + (x->rto << min_t(u32, j->timeouts, TIMEOUTS));
 	request_again(x, j);
 }
 

@@ -24,6 +24,13 @@
 /* After this long without progress, a transfer switches to a newer checkpoint if there is one. */
 #define XFER_STALL	(2 * NSEC_PER_SEC)
 /*
+ * A page beyond this size is large: it takes so long that its progress counts, and not only its
+ * arrival. Each XFER_STEP_CHUNKS chunks are a step of that progress.
+ */
+#define XFER_LARGE	(4u << 20)
+#define XFER_STEP_CHUNKS	128
+#define XFER_HASH_RATE	(64u << 20)	/* bytes that a slow machine hashes and copies per second */
+/*
  * If we still lag after this many state transfers in a row that each took less than XFER_STALL, the
  * cluster reaches checkpoints faster than we can fetch them. We then ask the peers to delay their
  * checkpoints.
@@ -64,6 +71,7 @@ struct xfer_cached {
 	/* The page was sent completely, so it is probably not needed again. */
 	bool fully_sent;
 	u64 used, len;
+	u64 part;		/* which part of the encoding @buf holds (serve_cache.c) */
 	u32 page;
 	u8 level;		/* what @buf holds: the page, its index or its sketch (sketch.h) */
 	u8 *buf;
@@ -175,6 +183,8 @@ bool pbft_xfer_job_can_start(struct pbft_xfer *x, u64 now);
  * summary (its index or sketch), return the level of pages.
  */
 u32 pbft_xfer_job_level(const struct xfer_job *j);
+/* Return the size of the page that @j fetches, or whose summary it fetches, or else 0. */
+u64 pbft_xfer_job_page_size(const struct pbft_xfer *x, const struct xfer_job *j);
 /* Start fetching a node. A job slot must be free. Return 0 or -ENOMEM. */
 int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index);
 /* Ask idle peers for nodes that other peers are slow to deliver. Return 0 or -ENOMEM. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* A sketch lists checksums of a page's parts, so that only missing parts are fetched (sketch.h). */
 #include <errno.h>
-#include "lib/ops/kv.h"
 #include "sketch.h"
 
 #define GROUP_BYTES	2048
@@ -11,11 +10,8 @@
  */
 #define SLOT_BYTES	1536
 #define SLOTS_MORE	8
-
-struct group {
-	struct pbft_sketch_slot slot;
-	const u8 *data;
-};
+#define EXTEND_MAX	(64u << 20)	/* bytes that one request may cause to be hashed */
+#define PROBES_MAX	32		/* bounds the work that a false sketch can cause */
 
 static u64 slots_for(u64 page_size)
 {
@@ -27,109 +23,147 @@ u64 pbft_sketch_size(u64 page_size)
 	return slots_for(page_size) * sizeof(struct pbft_sketch_slot);
 }
 
-/*
- * Advance @r past one group, a run of page entries that one checksum covers (sketch.h). After a
- * malformed entry, skip the rest of the page.
- */
-static void skip_group(struct pbft_kv_reader *r, const struct pbft_digest *salt)
+/* Cuts a page into groups, the runs of entries that one checksum covers (sketch.h). */
+struct splitter {
+	struct pbft_page_reader *page;
+	const struct pbft_digest *salt;
+	struct pbft_bytes group;
+	struct pbft_sketch_slot slot;
+};
+
+static bool ends_group(const struct splitter *s, const struct pbft_page_entry *e, u64 len)
 {
 	struct pbft_siphash_key key;
-	struct pbft_page_entry e;
 	u8 h[PBFT_SIPHASH_LEN];
 
-	pbft_siphash_key_set(&key, salt->b);
-	do {
-		if (pbft_kv_read_string(r, &e.key, &e.klen) ||
-		    pbft_kv_read_string(r, &e.value, &e.vlen)) {
-			r->p = r->end;
-			return;
-		}
-		pbft_siphash(&key, e.key, e.klen, h);
-	} while (pbft_be32_get(h) % GROUP_BYTES >= 8 + (u64)e.klen + e.vlen);
+	pbft_siphash_key_set(&key, s->salt->b);
+	pbft_siphash(&key, e->key, e->klen, h);
+	return pbft_be32_get(h) % GROUP_BYTES < len;
 }
 
-/* Cut a page into at most slots_for(@len) groups of entries, and return their number. */
-static u64 split_page(const struct pbft_digest *salt, const u8 *page, u64 len, struct group *out)
+/* Read the next group or, with @rest, all that is left. Return 1, 0 at the end, or -errno. */
+static int next_group(struct splitter *s, bool rest)
 {
-	struct pbft_kv_reader r;
+	struct pbft_iov iov[2] = { { s->salt->b, PBFT_DIGEST_LEN } };
 	struct pbft_digest d;
-	u64 n;
+	int ret;
 
-	pbft_kv_read_init(&r, page, len);
-	for (n = 0; !pbft_kv_read_end(&r); n++) {
-		struct pbft_iov iov[] = { { salt->b, PBFT_DIGEST_LEN }, { r.p, 0 } };
+	s->group.len = 0;
+	while ((ret = pbft_page_read(s->page)) > 0) {
+		u64 len;
+		const u8 *bytes = pbft_entry_bytes(&s->page->at, &len);
 
-		out[n].data = r.p;
-		if (n + 1 < slots_for(len))
-			skip_group(&r, salt);
-		else
-			r.p = r.end;
-		iov[1].len = r.p - out[n].data;
-		pbft_hash(&d, iov, ARRAY_SIZE(iov));
-		out[n].slot.len = cpu_to_le32(iov[1].len);
-		memcpy(out[n].slot.checksum, d.b, sizeof(out[n].slot.checksum));
+		ret = pbft_bytes_add(&s->group, bytes, len);
+		if (ret || (!rest && ends_group(s, &s->page->at, len)))
+			break;
 	}
-	return n;
+	if (ret || !s->group.len)
+		return ret;
+	iov[1] = (struct pbft_iov){ s->group.buf, s->group.len };
+	pbft_hash(&d, iov, ARRAY_SIZE(iov));
+	s->slot.len = cpu_to_le32(s->group.len);
+	memcpy(s->slot.checksum, d.b, sizeof(s->slot.checksum));
+	return 1;
 }
 
-u8 *pbft_sketch_make(const struct pbft_digest *salt, const u8 *page, u64 len)
+int pbft_sketch_extend(struct pbft_sketch *s, struct pbft_page_reader *page,
+		       const struct pbft_digest *salt, u64 size, u64 bytes)
 {
-	struct group *groups = calloc(slots_for(len), sizeof(*groups));
-	struct pbft_sketch_slot *sketch = groups ? calloc(slots_for(len), sizeof(*sketch)) : NULL;
+	struct splitter split = { .page = page, .salt = salt };
+	u64 hashed = 0;
+	int ret = 1;
 
-	for (u64 n = sketch ? split_page(salt, page, len, groups) : 0; n--;)
-		sketch[n] = groups[n].slot;
-	free(groups);
-	return (u8 *)sketch;
+	/* Only a page in the database is sketched in several steps. */
+	if (s->slots && !page->st)
+		return -EINVAL;
+	if (s->slots) {
+		pbft_walk_seek(&page->walk, &s->last);
+		ret = pbft_page_read(page);
+	}
+	while (ret > 0 && !pbft_sketch_has(s, bytes) && hashed < EXTEND_MAX) {
+		ret = next_group(&split, s->slots + 1 == slots_for(size));
+		if (ret > 0) {
+			s->slot[s->slots++] = split.slot;
+			pbft_leaf_key(&s->last, page->page, page->prev.key, page->prev.klen);
+			hashed += split.group.len;
+		}
+		s->complete = !ret || s->slots == slots_for(size);
+	}
+	free(split.group.buf);
+	return min(ret, 0);
 }
 
 /* ---- finding the parts of a page that we already have -------------------------------- */
 
-/* The groups of entries that this replica already has, sorted by length and checksum. */
-struct known {
-	struct group *groups;
-	u64 count;
-	u8 *local;
+/* A hash table of the groups in a peer's sketch. */
+struct wanted {
+	const struct pbft_sketch_slot *slot;
+	u64 buckets;
+	struct place {
+		u64 off;	/* where the group begins in the page */
+		u32 number;	/* its slot, plus 1; 0: the bucket is empty */
+		bool found;
+	} *bucket;
 };
 
-static int group_cmp(const void *a, const void *b)
+/* Return the bucket that has @slot or is free for it, or NULL if there are too many collisions. */
+static struct place *place_of(const struct wanted *w, const struct pbft_sketch_slot *slot)
 {
-	return memcmp(a, b, sizeof(struct pbft_sketch_slot));
+	u64 hash;
+
+	memcpy(&hash, slot->checksum, sizeof(hash));
+	for (u32 i = 0; i < PROBES_MAX; i++) {
+		struct place *p = &w->bucket[(hash + i) % w->buckets];
+
+		if (!p->number || !memcmp(&w->slot[p->number - 1], slot, sizeof(*slot)))
+			return p;
+	}
+	return NULL;
 }
 
-/*
- * Cut the local copy of @page, and any copy that was fetched earlier, into groups of entries (see
- * sketch.h), and collect the groups in @k. Their checksums are computed from the actual bytes, so
- * the intact groups of a damaged page are usable.
- */
-static int collect(struct pbft_store *st, u32 page, const struct pbft_digest *salt, struct known *k)
+/* Enter the groups of a sketch in @w. Return -EBADMSG if they do not add up to @size. */
+static int list_wanted(struct pbft_store *st, struct wanted *w, u64 size)
 {
-	u64 len = 0, staged_len = 0;
-	const u8 *staged = NULL;
-	const int err = pbft_store_begin(st);
+	u64 off = 0, used = 0;
 
-	if (err)
-		return err;
-	if (pbft_page_encode(st, NULL, page, &k->local, &len))
-		st->err[0] = 0;
-	if (st->staged[page] && !pbft_store_staged(st, page, &staged))
-		staged_len = st->stage_node[page].size;
-	k->groups = calloc(slots_for(len) + slots_for(staged_len), sizeof(*k->groups));
-	if (!k->groups)
-		return pbft_store_no_memory(st, "a page");
-	k->count = split_page(salt, k->local, len, k->groups);
-	k->count += split_page(salt, staged, staged_len, k->groups + k->count);
-	qsort(k->groups, k->count, sizeof(*k->groups), group_cmp);
+	for (u64 i = 0; i < slots_for(size); i++) {
+		off += le32_to_cpu(w->slot[i].len);
+		used += !!w->slot[i].len;
+	}
+	if (off != size)
+		return -EBADMSG;
+	w->buckets = 3 * used + 1;
+	w->bucket = pbft_scratch_alloc(st, w->buckets * sizeof(*w->bucket));
+	if (!w->bucket)
+		return -ENOMEM;
+	off = 0;
+	for (u64 i = 0; off < size; off += le32_to_cpu(w->slot[i++].len)) {
+		struct place *p = w->slot[i].len ? place_of(w, &w->slot[i]) : NULL;
+
+		if (p)
+			*p = (struct place){ .off = off, .number = i + 1 };
+	}
 	return 0;
 }
 
-static bool sizes_match(const struct pbft_sketch_slot *slot, u64 size)
+/*
+ * Copy the wanted groups that @page has to their places in @buf. Their checksums are computed from
+ * the actual bytes, so the intact groups of a damaged page are usable.
+ */
+static void copy_groups(struct wanted *w, struct pbft_page_reader *page,
+			const struct pbft_digest *salt, u8 *buf)
 {
-	u64 sum = 0;
+	struct splitter split = { .page = page, .salt = salt };
 
-	for (u64 i = 0; i < slots_for(size); i++)
-		sum += le32_to_cpu(slot[i].len);
-	return sum == size;
+	while (next_group(&split, false) > 0) {
+		struct place *p = place_of(w, &split.slot);
+
+		if (!p || !p->number || p->found)
+			continue;
+		memcpy(buf + p->off, split.group.buf, split.group.len);
+		p->found = true;
+	}
+	free(split.group.buf);
 }
 
 int pbft_sketch_prefill(struct pbft_store *st, u32 page, const struct pbft_digest *salt,
@@ -138,20 +172,30 @@ int pbft_sketch_prefill(struct pbft_store *st, u32 page, const struct pbft_diges
 {
 	const struct pbft_sketch_slot *slot = sketch;
 	const bool mine = pbft_store_idle(st);
-	struct known k = { 0 };
-	const int err = sizes_match(slot, size) ? collect(st, page, salt, &k) : -EBADMSG;
+	struct wanted w = { .slot = slot };
+	struct pbft_page_reader r;
+	const u8 *staged;
+	const int err = list_wanted(st, &w, size) ?: pbft_store_begin(st);
 
+	if (!err && !pbft_page_open(&r, st, NULL, page)) {
+		copy_groups(&w, &r, salt, buf);
+		pbft_page_close(&r);
+	}
+	if (!err && st->staged[page] && !pbft_store_staged(st, page, &staged)) {
+		pbft_page_open_encoded(&r, page, staged, st->stage_node[page].size);
+		copy_groups(&w, &r, salt, buf);
+	}
 	for (u64 off = 0; !err && off < size; off += le32_to_cpu(slot->len), slot++) {
-		const struct group *g = bsearch(slot, k.groups, k.count, sizeof(*g), group_cmp);
+		const struct place *p = slot->len ? place_of(&w, slot) : NULL;
 
-		if (g)
-			memcpy(buf + off, g->data, le32_to_cpu(slot->len));
-		else if (slot->len)
+		if (slot->len && !(p && p->found && p->off == off))
 			missing(arg, off, le32_to_cpu(slot->len));
 	}
 	if (mine)
 		pbft_store_abort(st);
-	free(k.groups);
-	free(k.local);
+	/* Damage in the local page is no error, because that page will be replaced. */
+	if (!err)
+		st->err[0] = 0;
+	pbft_scratch_free(w.bucket, w.buckets * sizeof(*w.bucket));
 	return err;
 }

@@ -14,7 +14,7 @@
 #ifndef PBFT_PBFTD_TRANSFER_SKETCH_H
 #define PBFT_PBFTD_TRANSFER_SKETCH_H
 
-#include "store/store.h"
+#include "store/page_reader.h"
 
 struct pbft_sketch_slot {
 	__le32 len;		/* length of a group of entries; 0: unused slot */
@@ -26,8 +26,27 @@ struct pbft_sketch_slot {
  * certifies.
  */
 u64 pbft_sketch_size(u64 page_size);
-/* Return the sketch of an encoded page, which the caller frees, or NULL if memory runs out. */
-u8 *pbft_sketch_make(const struct pbft_digest *salt, const u8 *page, u64 len);
+
+/* A sketch that is computed step by step. It is all zero at first. */
+struct pbft_sketch {
+	u64 slots;			/* how many slots are filled in */
+	bool complete;
+	struct pbft_leaf_key last;	/* the last entry of the last group */
+	struct pbft_sketch_slot slot[];
+};
+
+/* Are the first @bytes of the slots computed? */
+static inline bool pbft_sketch_has(const struct pbft_sketch *s, u64 bytes)
+{
+	return s->complete || s->slots * sizeof(s->slot[0]) >= bytes;
+}
+
+/*
+ * Continue @s towards the first @bytes of its slots, but hash only a bounded amount. @page is a new
+ * reader of the page, which has @size bytes. Return 0 or -errno.
+ */
+int pbft_sketch_extend(struct pbft_sketch *s, struct pbft_page_reader *page,
+		       const struct pbft_digest *salt, u64 size, u64 bytes);
 
 /**
  * pbft_sketch_prefill() - fill in the parts of a page that we have from a local or earlier copy

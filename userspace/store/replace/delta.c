@@ -9,27 +9,8 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "lib/ops/kv.h"
+#include "store/page_reader.h"
 #include "store/page_reuse.h"
-
-int pbft_page_index(struct pbft_store *st, const struct pbft_view *v, u32 page,
-		    u8 **out, u64 *len)
-{
-	struct pbft_tree_node node;
-	const u8 *index;
-	int err = pbft_page_compute(st, v, page, &node);
-
-	if (err)
-		return err;
-	index = pbft_page_sum_index(&st->sum, len);
-	*out = malloc(*len + 1);
-	if (!*out) {
-		snprintf(st->err, sizeof(st->err), "out of memory for a page");
-		return -ENOMEM;
-	}
-	memcpy(*out, index, *len);
-	return 0;
-}
 
 /* One entry of a page's index: a key, with the length and digest of its value. */
 struct index_entry {
@@ -51,84 +32,51 @@ static int next_index(struct pbft_kv_reader *r, struct index_entry *e)
 	return 1;
 }
 
-/* An encoded page from which values are reused, read in ascending key order. */
+/* A version of the page from which values are reused, read in ascending key order. */
 struct base {
-	/* The store if the page is from the local state, or else NULL. */
-	struct pbft_store *st;
-	u8 *buf;
-	struct pbft_kv_reader r;
-	struct pbft_page_entry prev, at;
-	bool have;		/* @at holds the current entry */
+	struct pbft_page_reader r;
+	bool have;		/* r.at holds the current entry */
 };
 
-static void base_next(struct base *b, u32 page)
+static void base_next(struct base *b)
 {
-	b->have = pbft_page_next(&b->r, page, &b->prev, &b->at) > 0;
+	b->have = pbft_page_read(&b->r) > 0;
 }
 
-static void base_start(struct base *b, u32 page, u8 *buf, u64 len)
-{
-	memset(b, 0, sizeof(*b));
-	b->buf = buf;
-	pbft_kv_read_init(&b->r, buf, len);
-	base_next(b, page);
-}
-
-/* Reuse values from the local page, unless it is damaged, in which case it will be replaced. */
-static void open_local(struct pbft_store *st, u32 page, struct base *b)
-{
-	u8 *buf = NULL;
-	u64 len = 0;
-
-	if (pbft_page_encode(st, NULL, page, &buf, &len))
-		st->err[0] = 0;
-	else
-		base_start(b, page, buf, len);
-	b->st = st;
-}
-
+/* Open the local page, and the version that was fetched earlier, if there is one. */
 static int open_bases(struct pbft_store *st, u32 page, struct base b[2])
 {
-	const u64 len = st->stage_node[page].size;
 	const u8 *staged;
-	u8 *buf;
 	int err = pbft_store_begin(st);
 
 	if (err)
 		return err;
-	open_local(st, page, &b[0]);
+	if (!pbft_page_open(&b[0].r, st, NULL, page))
+		base_next(&b[0]);
 	if (!st->staged[page])
 		return 0;
 	err = pbft_store_staged(st, page, &staged);
 	if (err)
 		return err == -EAGAIN ? 0 : err;
-	buf = malloc(len + 1);
-	/*
-	 * Out of memory is not an error here: we merely reuse no values from the copy of this page
-	 * that was fetched earlier.
-	 */
-	if (!buf)
-		return 0;
-	memcpy(buf, staged, len);
-	base_start(&b[1], page, buf, len);
+	pbft_page_open_encoded(&b[1].r, page, staged, st->stage_node[page].size);
+	base_next(&b[1]);
 	return 0;
 }
 
 /* Return the value of @e if the page @b has the same key and value, or else NULL. */
 static const u8 *find(struct base *b, u32 page, const struct index_entry *e)
 {
+	const struct pbft_page_entry *at = &b->r.at;
 	struct pbft_digest vhash;
 
-	while (b->have &&
-	       pbft_key_cmp(b->at.key, b->at.klen, e->key, e->klen) < 0)
-		base_next(b, page);
-	if (!b->have || b->at.vlen != e->vlen ||
-	    pbft_key_cmp(b->at.key, b->at.klen, e->key, e->klen) ||
-	    (!pbft_known_entry(b->st, page, &b->at, &vhash) &&
-	     pbft_page_entry_digest(page, &b->at, &vhash)) ||
+	while (b->have && pbft_key_cmp(at->key, at->klen, e->key, e->klen) < 0)
+		base_next(b);
+	if (!b->have || at->vlen != e->vlen || pbft_key_cmp(at->key, at->klen, e->key, e->klen) ||
+	    (!pbft_known_entry(b->r.st, page, at, &vhash) &&
+	     pbft_page_entry_digest(page, at, &vhash)) ||
 	    !pbft_digest_eq(&vhash, &e->vhash))
 		return NULL;
-	return b->at.value;
+	return at->value;
 }
 
 static void put_le32(u8 *p, u32 v)
@@ -148,7 +96,7 @@ static int fill(u32 page, const struct pbft_tree_node *want, const void *index,
 	u64 off = 0;
 	int ret;
 
-	pbft_kv_read_init(&r, index, want->index);
+	pbft_page_read_init(&r, index, want->index);
 	while ((ret = next_index(&r, &e)) > 0) {
 		if (want->size - off < 8 + (u64)e.klen + e.vlen)
 			return -EBADMSG;
@@ -156,9 +104,7 @@ static int fill(u32 page, const struct pbft_tree_node *want, const void *index,
 		memcpy(buf + off + 4, e.key, e.klen);
 		put_le32(buf + off + 4 + e.klen, e.vlen);
 		off += 8 + e.klen;
-		value = find(&b[0], page, &e);
-		if (!value && b[1].buf)
-			value = find(&b[1], page, &e);
+		value = find(&b[0], page, &e) ?: find(&b[1], page, &e);
 		if (value)
 			memcpy(buf + off, value, e.vlen);
 		else if (e.vlen)
@@ -181,10 +127,12 @@ int pbft_page_prefill(struct pbft_store *st, u32 page,
 	err = open_bases(st, page, b);
 	if (!err)
 		err = fill(page, want, index, buf, b, missing, arg);
+	pbft_page_close(&b[0].r);
 	if (mine)
 		pbft_store_abort(st);
-	free(b[0].buf);
-	free(b[1].buf);
+	/* Damage in the local page is no error, because that page will be replaced. */
+	if (!err)
+		st->err[0] = 0;
 	if (err == -EBADMSG) {
 		snprintf(st->err, sizeof(st->err),
 			 "the certified state is malformed: page %u does not match its index",

@@ -6,9 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "lib/util/bytes.h"
-#include "lib/ops/kv.h"
 #include "lib/log/log.h"
-#include "store/store.h"
+#include "store/page_reader.h"
 
 #define BEFORE	10		/* bytes of context shown before the first difference */
 
@@ -52,26 +51,21 @@ static void record_difference(struct difference *d, const struct pbft_page_entry
 		 pbft_show_bytes(key, any->key, any->klen, 0), mine, theirs);
 }
 
-/* Record in @d the keys that differ between two encodings of @page, which are sorted by key. */
-static void compare(struct difference *d, u32 page, const void *ours, u64 our_len,
-		    const void *theirs, u64 their_len)
+/* Record in @d the keys that differ between two versions of a page, which are sorted by key. */
+static void compare(struct difference *d, struct pbft_page_reader *ours,
+		    struct pbft_page_reader *theirs)
 {
-	struct pbft_page_entry a, b, last_a = { 0 }, last_b = { 0 };
-	struct pbft_kv_reader ra, rb;
-	int more_a, more_b, order;
+	const struct pbft_page_entry *a = &ours->at, *b = &theirs->at;
+	int more_a = pbft_page_read(ours), more_b = pbft_page_read(theirs), order;
 
-	pbft_kv_read_init(&ra, ours, our_len);
-	pbft_kv_read_init(&rb, theirs, their_len);
-	more_a = pbft_page_next(&ra, page, &last_a, &a);
-	more_b = pbft_page_next(&rb, page, &last_b, &b);
-	while (more_a > 0 || more_b > 0) {
-		order = more_a <= 0 ? 1 : more_b <= 0 ? -1 : pbft_key_cmp(a.key, a.klen, b.key, b.klen);
-		if (order || a.vlen != b.vlen || memcmp(a.value, b.value, a.vlen))
-			record_difference(d, order > 0 ? NULL : &a, order < 0 ? NULL : &b);
+	while (more_a >= 0 && (more_a || more_b > 0)) {
+		order = !more_a ? 1 : more_b <= 0 ? -1 : pbft_key_cmp(a->key, a->klen, b->key, b->klen);
+		if (order || a->vlen != b->vlen || memcmp(a->value, b->value, a->vlen))
+			record_difference(d, order > 0 ? NULL : a, order < 0 ? NULL : b);
 		if (order <= 0)
-			more_a = pbft_page_next(&ra, page, &last_a, &a);
+			more_a = pbft_page_read(ours);
 		if (order >= 0)
-			more_b = pbft_page_next(&rb, page, &last_b, &b);
+			more_b = pbft_page_read(theirs);
 	}
 }
 
@@ -87,18 +81,17 @@ void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *ta
 	memcpy(err, st->err, sizeof(err));
 	for (page = 0; page < PBFT_TREE_PAGES; page++) {
 		const struct pbft_tree_node *want = &target->page[page];
-		const u8 *theirs;
-		u8 *ours;
-		u64 len;
+		struct pbft_page_reader ours, theirs;
+		const u8 *data;
 
 		if (pbft_tree_page_space(page) != PBFT_SPACE_KV || !st->staged[page] ||
 		    pbft_tree_node_eq(&s->tree.page[page], want) ||
-		    pbft_page_encode(st, &s->view, page, &ours, &len))
+		    !pbft_tree_node_eq(&st->stage_node[page], want) ||
+		    pbft_store_staged(st, page, &data) || pbft_page_open(&ours, st, &s->view, page))
 			continue;
-		if (pbft_tree_node_eq(&st->stage_node[page], want) &&
-		    !pbft_store_staged(st, page, &theirs))
-			compare(&d, page, ours, len, theirs, want->size);
-		free(ours);
+		pbft_page_open_encoded(&theirs, page, data, want->size);
+		compare(&d, &ours, &theirs);
+		pbft_page_close(&ours);
 	}
 	memcpy(st->err, err, sizeof(err));
 	if (d.keys)

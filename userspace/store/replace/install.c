@@ -9,6 +9,8 @@
 #include <malloc.h>
 #include <stdio.h>
 #include "store/install.h"
+#include "store/page_reader.h"
+#include "store/page_reuse.h"
 #include "store/sums.h"
 
 /* Is the local @page undamaged and equal to @want? The page's digest must be up to date. */
@@ -52,12 +54,21 @@ static bool unstage_corrupt(struct pbft_store *st)
 
 static int install_sessions(struct pbft_install *in, u32 page)
 {
-	const u64 size = in->target->page[page].size;
+	struct pbft_store *st = in->st;
+	struct pbft_page_reader r;
 	const u8 *data;
+	int ret = pbft_store_staged_in(st, in->before.txn, page, &data) ?: pbft_page_clear(st, page);
 
-	return pbft_store_staged_in(in->st, in->before.txn, page, &data) ?:
-	       pbft_page_install(in->st, page, data, size) ?:
-	       pbft_install_changed(in, 1, size);
+	if (ret)
+		return ret;
+	pbft_page_open_encoded(&r, page, data, in->target->page[page].size);
+	while ((ret = pbft_page_read(&r)) > 0) {
+		ret = pbft_page_install_entry(st, page, &r.at, NULL) ?:
+		      pbft_install_changed(in, 1, r.at.vlen);
+		if (ret)
+			break;
+	}
+	return ret == -EBADMSG ? pbft_store_damaged(st, "a staged page is malformed") : ret;
 }
 
 static u64 leaf_bytes(MDB_txn *txn, MDB_dbi dbi)

@@ -8,8 +8,8 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "lib/ops/kv.h"
 #include "store/install.h"
+#include "store/page_reader.h"
 #include "store/page_reuse.h"
 #include "store/sums.h"
 
@@ -96,12 +96,12 @@ static int open_stream(struct pbft_install *in, struct stream *s, u32 page)
 		return err;
 	s->page = page;
 	s->index = st->held[page] ? data + size : NULL;
-	pbft_kv_read_init(&s->reader, data, size);
+	pbft_page_read_init(&s->reader, data, size);
 	if (old_keys_are_valid(in, s)) {
 		err = pbft_walk_start(st, &in->before, page, &s->walk);
 	} else {
 		__clear_bit(page, st->sound);
-		err = pbft_page_install(st, page, "", 0) ?:
+		err = pbft_page_clear(st, page) ?:
 		      pbft_install_changed(in, st->tree.page[page].index / PBFT_DIGEST_LEN, 0);
 	}
 	return err ?: pbft_sums_restart(st, page) ?: next_old(st, s) ?: next_new(st, s);

@@ -9,7 +9,7 @@
  */
 #include <errno.h>
 #include <stdlib.h>
-#include "lib/ops/kv.h"
+#include "store/page_reader.h"
 #include "store/scrub.h"
 #include "store/sums.h"
 
@@ -175,16 +175,12 @@ static int repair_session(const struct repair *r, const struct pbft_page_entry *
 
 /* ---- entries that the peer's copy of the page lacks -------------------------------------- */
 
-static bool in_page(u32 page, const void *data, u64 len, const u8 *key, u32 klen)
+/* Does the page @r have @key? Keys are asked for in ascending order. *@more is the last read. */
+static bool in_page(struct pbft_page_reader *r, int *more, const u8 *key, u32 klen)
 {
-	struct pbft_page_entry e, prev = { 0 };
-	struct pbft_kv_reader kr;
-
-	pbft_kv_read_init(&kr, data, len);
-	while (pbft_page_next(&kr, page, &prev, &e) > 0)
-		if (!pbft_key_cmp(e.key, e.klen, key, klen))
-			return true;
-	return false;
+	while (*more > 0 && pbft_key_cmp(r->at.key, r->at.klen, key, klen) < 0)
+		*more = pbft_page_read(r);
+	return *more > 0 && !pbft_key_cmp(r->at.key, r->at.klen, key, klen);
 }
 
 /*
@@ -227,8 +223,11 @@ static int drop_extra(const struct repair *r, const void *data, u64 len)
 {
 	bool session = pbft_tree_page_space(r->page) == PBFT_SPACE_SESSION;
 	struct pbft_leaf_key lk;
-	int ret;
+	struct pbft_page_reader copy;
+	int ret, more;
 
+	pbft_page_open_encoded(&copy, r->page, data, len);
+	more = pbft_page_read(&copy);
 	lk.len = 0;
 	while ((ret = next_leaf(r->st, r->page, &lk)) > 0) {
 		const u8 *key = lk.b + 2;
@@ -237,7 +236,7 @@ static int drop_extra(const struct repair *r, const void *data, u64 len)
 			    pbft_tree_page_of(pbft_tree_page_space(r->page), key,
 					      klen) == r->page;
 
-		if (in_page(r->page, data, len, key, klen) || (ours && !r->whole))
+		if (in_page(&copy, &more, key, klen) || (ours && !r->whole))
 			continue;
 		ret = pbft_scrub_del(r->st, r->st->leaf, lk.b, lk.len);
 		if (!ret && ours)
@@ -258,7 +257,7 @@ static int repair_entries(const struct repair *r, const void *data, u64 len)
 	struct pbft_kv_reader kr;
 	int ret, err = 0;
 
-	pbft_kv_read_init(&kr, data, len);
+	pbft_page_read_init(&kr, data, len);
 	while (!err && (ret = pbft_page_next(&kr, r->page, &prev, &e)) > 0)
 		err = session ? repair_session(r, &e) : repair_kv(r, &e);
 	return err;

@@ -4,6 +4,8 @@
  *
  * This file maps entries to pages, and encodes and hashes nodes. It does not access the database.
  */
+/* The low-level SHA256 API allocates nothing. */
+#define OPENSSL_SUPPRESS_DEPRECATED
 #include <errno.h>
 #include "merkle.h"
 
@@ -14,6 +16,7 @@
 #define LABEL_SUMMED	"pbft state page v2"
 #define SUMMED		BIT_ULL(63)
 #define PAGE_PREFIX	(sizeof(LABEL_PAGE) - 1 + 4)	/* bytes of the label and page number */
+#define INDEX_KEPT	(2u << 20)	/* a longer index is hashed piece by piece */
 
 u32 pbft_tree_count(u32 level)
 {
@@ -164,6 +167,11 @@ static u8 *sum_reserve(struct pbft_page_sum *s, size_t len)
 
 	if (s->nomem)
 		return NULL;
+	if (s->len + len > INDEX_KEPT) {
+		if (!s->is_summed)
+			SHA256_Update(&s->sha, s->buf, s->len);
+		s->len = 0;
+	}
 	if (s->len + len > s->cap) {
 		size_t cap = max(s->cap * 2, s->len + len + 4096);
 
@@ -245,6 +253,8 @@ void pbft_page_sum_start(struct pbft_page_sum *s, u32 page, bool summed)
 		memset(&s->summed, 0, sizeof(s->summed));
 	s->len = 0;
 	s->size = 0;
+	s->index = 0;
+	SHA256_Init(&s->sha);
 	s->nomem = false;
 	p = sum_reserve(s, PAGE_PREFIX);
 	if (!p)
@@ -265,6 +275,7 @@ void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
 	memcpy(p + 8, key, klen);
 	memcpy(p + 8 + klen, vhash->b, PBFT_DIGEST_LEN);
 	s->size += 8 + (u64)klen + vlen;
+	s->index += 8 + klen + PBFT_DIGEST_LEN;
 	if (s->is_summed) {
 		const struct pbft_delta d = pbft_delta_of(s->page, key, klen, vlen, vhash, false);
 
@@ -274,7 +285,7 @@ void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
 
 int pbft_page_sum_done(struct pbft_page_sum *s, struct pbft_tree_node *out)
 {
-	struct pbft_iov iov = { s->buf, s->len };
+	SHA256_CTX sha = s->sha;
 
 	if (s->nomem)
 		return -ENOMEM;
@@ -282,17 +293,18 @@ int pbft_page_sum_done(struct pbft_page_sum *s, struct pbft_tree_node *out)
 		pbft_summed_node(&s->summed, s->page, out);
 		return 0;
 	}
-	pbft_hash(&out->digest, &iov, 1);
+	SHA256_Update(&sha, s->buf, s->len);
+	SHA256_Final(out->digest.b, &sha);
 	out->summed = false;
 	out->size = s->size;
-	pbft_page_sum_index(s, &out->index);
+	out->index = s->index;
 	return 0;
 }
 
 const u8 *pbft_page_sum_index(const struct pbft_page_sum *s, u64 *len)
 {
-	*len = s->len - PAGE_PREFIX;
-	return s->buf + PAGE_PREFIX;
+	*len = s->index;
+	return s->len == PAGE_PREFIX + s->index ? s->buf + PAGE_PREFIX : NULL;
 }
 
 bool pbft_page_index_ok(u32 page, const struct pbft_tree_node *want,

@@ -22,6 +22,8 @@
 #ifndef PBFT_STORE_MERKLE_H
 #define PBFT_STORE_MERKLE_H
 
+#include <openssl/sha.h>
+
 #include "core/base/types.h"
 #include "core/base/hash.h"
 #include "lthash.h"
@@ -151,9 +153,10 @@ void pbft_summed_node(const struct pbft_summed *s, u32 page, struct pbft_tree_no
 
 /* Computes the digest of one page from its entries, which must be added in key order. */
 struct pbft_page_sum {
-	u8 *buf;
+	u8 *buf;		/* what has not been hashed yet */
 	size_t len, cap;
-	u64 size;		/* encoded size of the page so far */
+	SHA256_CTX sha;
+	u64 size, index;	/* sizes of the page's encoding and of its index so far */
 	bool nomem, is_summed;
 	u32 page;
 	struct pbft_summed summed;
@@ -171,7 +174,10 @@ void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
 int pbft_page_sum_done(struct pbft_page_sum *s, struct pbft_tree_node *out);
 void pbft_page_sum_free(struct pbft_page_sum *s);
 
-/* Return the page's index: the keys, lengths and value digests of the entries added so far. */
+/*
+ * Return the page's index: the keys, lengths and value digests of the entries added so far. Return
+ * NULL if it has become too large to be kept.
+ */
 const u8 *pbft_page_sum_index(const struct pbft_page_sum *s, u64 *len);
 /* Does the untrusted @index of @page match the digest in @want? For state format 1 only. */
 bool pbft_page_index_ok(u32 page, const struct pbft_tree_node *want,
