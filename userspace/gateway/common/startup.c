@@ -13,6 +13,7 @@
 #include "lib/cli/version.h"
 #include "lib/util/clock.h"
 #include "lib/util/number.h"
+#include "lib/util/socket_buffers.h"
 #include "listen.h"
 #include "startup.h"
 
@@ -239,6 +240,8 @@ bool runtime_open(struct runtime *rt, const char *remote_refusal)
 
 	if (!open_cluster(rt))
 		return false;
+	if (pbft_socket_buffers_short(pbft_client_fd(rt->client), PBFT_SOCKET_BYTES, err, sizeof(err)))
+		report_error("warning: %s", err);
 	rt->epoll = epoll_create1(EPOLL_CLOEXEC);
 	for (int i = 0; i < rt->n_where; i++) {
 		rt->listeners[i] = listen_on(rt->where[i], remote_refusal, err, sizeof(err));

@@ -212,7 +212,7 @@ int derive_keys(const struct command *cmd, struct new_key *k)
 
 	if (rc)
 		return failed(cmd, "cannot derive a public key: %s",
-			      rc == -ENOPKG ? PBFT_NO_X25519_TEXT : strerror(-rc));
+			      rc == -ENOPKG ? pbft_crypto_missing_text() : strerror(-rc));
 	pbft_key_to_text(k->public_key, public_key);
 	pbft_key_to_text(k->sign_key, sign_key);
 	return 0;

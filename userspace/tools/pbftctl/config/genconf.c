@@ -141,7 +141,7 @@ static int print_nodes(struct genconf *g, FILE *f)
 
 		if (rc)
 			return failed(g->cmd, "cannot derive a public key: %s",
-				      rc == -ENOPKG ? PBFT_NO_X25519_TEXT : strerror(-rc));
+				      rc == -ENOPKG ? pbft_crypto_missing_text() : strerror(-rc));
 		pbft_key_to_text(text, public_key);
 		fprintf(f, "\n[%s]\nId = %u\nPublicKey = %s\n",
 			n->replica ? "Replica" : "Client", n->id, text);
