@@ -23,7 +23,7 @@
 #define STEP_STRAYS	256
 /* How often a proactive recovery checks whether the snapshot or page that it awaits is there. */
 #define POLL_INTERVAL	(100 * NSEC_PER_MSEC)
-#define FETCH_MAX	(10000 * NSEC_PER_MSEC)	/* longest wait for one page from the peers */
+#define FETCH_MAX	(10000 * NSEC_PER_MSEC)	/* longest wait for a small page from the peers */
 /* A proactive recovery gives up after this long without progress. */
 #define STALL_TIMEOUT	(300000 * NSEC_PER_MSEC)
 
@@ -59,6 +59,7 @@ struct pbft_recovery {
 	struct pbft_digest root;
 	u32 page;		/* the next page to check, or the one being fetched */
 	u64 fetch_since;	/* when @page was requested from the peers, or 0 */
+	u64 fetch_max;		/* how long to wait for that page */
 	struct pbft_scrub_walk walk;
 	DECLARE_BITMAP(bad, PBFT_TREE_PAGES);	/* pages found damaged */
 	DECLARE_BITMAP(todo, PBFT_TREE_PAGES);	/* damaged pages that await repair */
@@ -383,6 +384,8 @@ static int fetch_page(struct pbft_recovery *r, u64 now, const struct pbft_snapsh
 		       repair_with(r, now, s, page, NULL, 0);
 	r->page = page;
 	r->fetch_since = now;
+	/* A client can make one page as large as the state, so allow a second for each MiB. */
+	r->fetch_max = FETCH_MAX + (want->size >> 20) * NSEC_PER_SEC;
 	return pbft_xfer_page(r->x, now, s->seq, &s->tree.root.digest, page, want,
 			      peers & ~BIT_ULL(r->schedule.self));
 }
@@ -447,7 +450,7 @@ int pbft_recovery_page(struct pbft_recovery *r, u64 now, u32 page, const void *d
 /* Return true while a requested page may still arrive. Cancel the request once it is too old. */
 static bool wait_for_page(struct pbft_recovery *r, u64 now)
 {
-	if (r->fetch_since && now - r->fetch_since < FETCH_MAX &&
+	if (r->fetch_since && now - r->fetch_since < r->fetch_max &&
 	    pbft_store_snapshot(r->st, r->seq, &r->root))
 		return true;
 	stop_fetching(r);
