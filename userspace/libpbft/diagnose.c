@@ -14,6 +14,7 @@
 struct health_query {
 	u64 asked, seq;		/* time and number of the last query */
 	u64 until;		/* when the reports expire */
+	u64 by_tcp;		/* the voters whose daemons have answered by TCP meanwhile */
 	struct pbft_report request;
 	struct pbft_health_query reports;
 };
@@ -38,8 +39,11 @@ void pbft_client_query_health(struct pbft_client *c, const struct slot *s, u64 n
 	q = t->health_query;
 	if (!q || now - q->asked < ASK_EVERY)
 		return;
-	if (now > q->until)
+	if (now > q->until) {
 		memset(&q->reports, 0, sizeof(q->reports));
+		q->by_tcp = 0;
+	}
+	q->by_tcp |= t->follow ? t->follow->ask.reached : 0;
 	t->query_client = c->id;
 	q->reports.n = c->n;
 	q->asked = now;
@@ -70,11 +74,30 @@ void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
 	};
 }
 
+/*
+ * A replica never answers a client that it cannot authenticate, so a replaced key looks like an
+ * outage. The daemons answer anybody by TCP, which tells the two apart.
+ */
+static void suspect_key(const struct pbft_client *c, u64 by_tcp, FILE *f)
+{
+	const struct pbft_transport *t = c->transport;
+
+	if (pbft_client_silent(c) != pbft_all_voters(&c->voters) || t->other_encrypt)
+		return;
+	if (by_tcp || (t->follow && t->follow->ask.reached))
+		fputs("; the daemons answer by TCP, so they run: this client's key was revoked or replaced, a firewall drops UDP, or the cluster waits for a machine to join; pbftctl doctor on a replica's machine tells which",
+		      f);
+	else
+		fputs("; replicas that run also ignore a client whose key they do not list", f);
+}
+
 void pbft_client_diagnose(const struct pbft_client *c, FILE *f)
 {
 	const struct health_query *q = c->transport->health_query;
+	const bool recent = q && now_ns() <= q->until;
 
-	if (!q || now_ns() > q->until)
+	suspect_key(c, recent ? q->by_tcp : 0, f);
+	if (!recent)
 		return;
 	pbft_diagnose_cluster(&q->reports, f);
 	pbft_diagnose_client(&q->reports, c->cluster, f);

@@ -5,6 +5,7 @@
 
 #include "client_priv.h"
 #include "lib/config/faults_text.h"
+#include "lib/crypto/algorithms.h"
 #include "lib/health/query.h"
 
 const char *pbft_client_strerror(int err)
@@ -19,7 +20,7 @@ const char *pbft_client_strerror(int err)
 	case -EPROTONOSUPPORT:
 		return "this library does not support the cluster's MAC, only " PBFT_MAC_NAMES;
 	case -ENOPKG:
-		return PBFT_NO_X25519_TEXT;
+		return pbft_crypto_missing_text();
 	case -EDESTADDRREQ:
 		return "a replica in the cluster file has no endpoint";
 	case -ETIMEDOUT:
@@ -81,6 +82,8 @@ static void explain_timeout(const struct pbft_client *c, FILE *f)
 			REPLICAS(c->transport->other_encrypt & pbft_client_silent(c)));
 	fputs("; the operation may still execute", f);
 	pbft_client_diagnose(c, f);
+	if (pbft_crypto_incomplete())
+		fprintf(f, "; %s", pbft_crypto_missing_text());
 }
 
 const char *pbft_client_explain(struct pbft_client *c, int err)

@@ -9,6 +9,14 @@
  */
 #define QUERY_TIMEOUT	(3500 * NSEC_PER_MSEC)
 
+static bool any_answered(const struct pbft_health *health)
+{
+	for (u32 i = 0; i < health->replicas; i++)
+		if (health->member[i].answered)
+			return true;
+	return false;
+}
+
 int cmd_status(struct tool *t, int argc, char **argv)
 {
 	struct pbft_health health;
@@ -23,5 +31,8 @@ int cmd_status(struct tool *t, int argc, char **argv)
 		return EXIT_USAGE;
 	}
 	print_health(&health);
+	if (!any_answered(&health))
+		report_error("no replica answers client %u; they also ignore a client whose key was revoked or replaced",
+			     t->id);
 	return health.works ? EXIT_DONE : EXIT_CLUSTER;
 }
