@@ -40,6 +40,7 @@ struct daemon {
 	struct pbft_file_watch files;
 	struct pbft_reclaim reclaim;
 	struct pbft_reporter reporter;
+	struct pbft_activity_file activity;
 	char err[PBFT_ERR_MAX + 256];
 };
 

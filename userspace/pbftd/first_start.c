@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The first start of a replica after pbftctl join: see first_start.h. */
+#include <ctype.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -8,149 +9,179 @@
 #include "lib/health/query.h"
 #include "lib/log/log.h"
 #include "lib/util/file.h"
+#include "pbftd/membership/join_lists.h"
 
 #define POLL_MS		10
 #define ASK_INTERVAL	(250 * NSEC_PER_MSEC)
 #define LOG_INTERVAL	(2 * NSEC_PER_SEC)
-/* A voter's entry in first_start.list is filled with this character until its nonce is known. */
-#define UNKNOWN		'-'
+/* After this time without a decision, we also ask whether our epoch has ended. */
+#define EPOCH_AFTER	(5 * NSEC_PER_SEC)
 
 struct first_start {
 	struct pbft_node_config *p;
-	u32 n, self;
+	struct pbft_activity_file *activity;
 	char nonce[PBFT_JOIN_NONCE_LEN];
-	char list[PBFT_N_MAX * PBFT_JOIN_NONCE_LEN + 1];
-	bool changed;		/* @list has changed since it was last published */
-	/*
-	 * Bitmap of the voters that have confirmed our join, by publishing a list with our nonce.
-	 */
-	u64 confirmed;
-	struct pbft_cert_fetch ask;
+	struct pbft_join_lists lists;
+	struct pbft_cert_fetch ask_lists, ask_relay, ask_epoch;
+	u32 turn;		/* the voter that was last asked for the lists that it relays */
+	bool epoch_ended;
+	u64 began, log_at;
+	char logged[PBFT_ERR_MAX];
 };
-
-#define ENTRY(list, id)	((list) + (id) * PBFT_JOIN_NONCE_LEN)
 
 static void marker_path(const struct pbft_node_config *p, char path[PATH_MAX])
 {
 	snprintf(path, PATH_MAX, "%s/" PBFT_JOIN_FILE, p->dir);
 }
 
-static void record(struct first_start *f, u32 id, const char *list)
+/* ---- storing the lists ----------------------------------------------------------------- */
+
+/* Store and free @s, which is NULL if memory has run out. */
+static int store(struct pbft_node_config *p, struct pbft_cert *s)
 {
-	if (*ENTRY(f->list, id) != UNKNOWN || *ENTRY(list, id) == UNKNOWN)
-		return;
-	memcpy(ENTRY(f->list, id), ENTRY(list, id), PBFT_JOIN_NONCE_LEN);
-	f->changed = true;
+	const int rc = s ? pbft_node_store_cert(p, s) : -ENOMEM;
+
+	if (!s)
+		snprintf(p->err, sizeof(p->err), "out of memory for the lists of the first start");
+	free(s);
+	return rc;
 }
 
-static bool is_ours(const struct first_start *f, const char *list)
+static struct pbft_cert *signed_list(const struct first_start *f)
 {
-	return !memcmp(ENTRY(list, f->self), f->nonce, sizeof(f->nonce));
-}
+	static const struct pbft_digest none;
+	struct pbft_cert *s = pbft_cert_new(pbft_cert_id(f->p->cluster, PBFT_CERT_JOIN), NULL, &none,
+					    f->lists.list);
 
-/*
- * Process a peer's list @s, and record the peer's own entry. The list has, for each voter, the
- * nonce of the first pbftctl join that the peer has seen (first_start.h).
- *
- * If the list has a different nonce for us, we have joined before and have since lost our disk,
- * including our own list. In that case copy the peer's entries for all voters, so that we can still
- * detect a second join of another replica.
- */
-static void receive_list(struct first_start *f, const struct pbft_cert *s)
-{
-	u64 signers;
-
-	if (strlen(s->text) != strlen(f->list) || pbft_cert_signers(s, f->p->cluster, &signers) ||
-	    hweight64(signers) != 1 || signers == BIT_ULL(f->self))
-		return;
-	record(f, __ffs64(signers), s->text);
-	if (is_ours(f, s->text)) {
-		f->confirmed |= signers;
-	} else if (*ENTRY(s->text, f->self) != UNKNOWN) {
-		f->changed |= is_ours(f, f->list);
-		memcpy(ENTRY(f->list, f->self), ENTRY(s->text, f->self), PBFT_JOIN_NONCE_LEN);
-		for (u32 id = 0; id < f->n; id++)
-			record(f, id, s->text);
-	}
+	if (s && !pbft_cert_sign(s, f->lists.self, f->p->key))
+		return s;
+	free(s);
+	return NULL;
 }
 
 static int publish(struct first_start *f)
 {
-	static const struct pbft_digest none;
-	struct pbft_node_config *p = f->p;
-	struct pbft_cert *s = pbft_cert_new(pbft_cert_id(p->cluster, PBFT_CERT_JOIN), NULL, &none,
-					    f->list);
-	int rc = s ? pbft_cert_sign(s, f->self, p->key) : -ENOMEM;
+	struct pbft_join_lists *l = &f->lists;
+	int rc = l->relay_changed ? store(f->p, pbft_join_lists_relay(l)) : 0;
 
-	if (rc)
-		snprintf(p->err, sizeof(p->err), "out of memory for a signature");
-	rc = rc ?: pbft_node_store_cert(p, s);
-	f->changed = false;
-	free(s);
+	if (!rc && l->list_changed)
+		rc = store(f->p, signed_list(f));
+	l->relay_changed = false;
+	l->list_changed = false;
 	return rc;
 }
 
-static int load_list(struct first_start *f)
+static int load_lists(struct first_start *f)
+{
+	struct pbft_node_config *p = f->p;
+	struct pbft_cert *list = NULL, *relay = NULL;
+	const int rc = pbft_node_load_cert(p, pbft_cert_id(p->cluster, PBFT_CERT_JOIN), &list) ?:
+		       pbft_node_load_cert(p, pbft_cert_id(p->cluster, PBFT_CERT_JOIN_RELAY), &relay);
+
+	pbft_join_lists_begin(&f->lists, p->cluster, p->self->id, f->nonce, list ? list->text : NULL);
+	if (relay)
+		pbft_join_lists_receive(&f->lists, relay);
+	free(list);
+	free(relay);
+	return rc;
+}
+
+/* ---- saying what we wait for ----------------------------------------------------------- */
+
+/* Log the @reason for the wait if it is new, and give it to pbftctl doctor. */
+static void waits(struct first_start *f, u64 now, u64 voters, const char *reason,
+		  const char *remedy)
+{
+	char text[sizeof(f->logged)], where[PBFT_ENDPOINT_TEXT_LEN];
+
+	snprintf(text, sizeof(text), "the new cluster waits for %s%s", REPLICAS(voters), reason);
+	pbft_node_endpoint(where, &f->p->cluster->replicas[__ffs64(voters)]);
+	pbft_activity_set(f->activity, PBFT_AWAITS_VOTERS, "%s. Replica %u is at %s.\n%s", text,
+			  (u32)__ffs64(voters), where, remedy);
+	if (now < f->log_at || !strcmp(text, f->logged))
+		return;
+	f->log_at = now + LOG_INTERVAL;
+	strcpy(f->logged, text);
+	pbft_log(LOG_NOTICE, "%s", text);
+}
+
+/* One missing voter keeps all lists incomplete, so name only the voters that are the cause. */
+static void explain(struct first_start *f, u64 awaited, u64 now)
+{
+	u64 absent = awaited & ~f->ask_lists.reached, foreign = 0, disputing = 0;
+
+	for_each_replica(id, awaited) {
+		foreign |= (u64)!f->lists.voter[id].fullest << id;
+		disputing |= (u64)!!pbft_join_lists_disputed(&f->lists, id) << id;
+	}
+	if (absent)
+		waits(f, now, absent, " to join and to answer by TCP",
+		      "Run pbftctl join on each such machine. If its daemon runs already, open its port for TCP and UDP in the firewall.");
+	else if (foreign)
+		waits(f, now, foreign, ", where a daemon answers that has not joined this cluster",
+		      "It has a bundle of another pbftctl init, or was started without join. Stop it, move its files away, and join with this cluster's bundle.");
+	else if (disputing)
+		waits(f, now, disputing, ", whose list has a nonce that its owner has not signed",
+		      "That machine is faulty. Stop its daemon, move its files away, and join again with its bundle.");
+	else
+		waits(f, now, awaited, " to confirm all voters",
+		      "If this lasts, a firewall blocks TCP from there: run pbftctl doctor on that machine.");
+}
+
+/* ---- asking the other voters ----------------------------------------------------------- */
+
+/* The relayed lists are large and needed only after a fault, so ask one voter at a time. */
+static void ask(struct first_start *f, u64 awaited, u64 now)
+{
+	const struct pbft_cluster *c = f->p->cluster;
+
+	do
+		f->turn = (f->turn + 1) % c->n_replicas;
+	while (f->turn == f->lists.self);
+	pbft_cert_fetch_from(&f->ask_lists, c, awaited, pbft_cert_id(c, PBFT_CERT_JOIN), now);
+	pbft_cert_fetch_from(&f->ask_relay, c, BIT_ULL(f->turn),
+			     pbft_cert_id(c, PBFT_CERT_JOIN_RELAY), now);
+	if (now - f->began >= EPOCH_AFTER)
+		pbft_cert_fetch_from(&f->ask_epoch, c, BIT_ULL(f->turn),
+				     pbft_cert_id(c, PBFT_CERT_EPOCH), now);
+}
+
+static void receive(struct first_start *f, u64 now)
 {
 	struct pbft_cert *s;
-	const int rc = pbft_node_load_cert(f->p, pbft_cert_id(f->p->cluster, PBFT_CERT_JOIN), &s);
 
-	memset(f->list, UNKNOWN, f->n * PBFT_JOIN_NONCE_LEN);
-	memcpy(ENTRY(f->list, f->self), f->nonce, sizeof(f->nonce));
-	f->changed = !s || strlen(s->text) != strlen(f->list);
-	if (!f->changed)
-		strcpy(f->list, s->text);
-	free(s);
-	return rc;
-}
-
-/*
- * Return the voters that we still wait for. Each voter identifies its "pbftctl join" by a nonce. We
- * wait for each voter whose nonce we lack, because that voter cannot start until we confirm its
- * nonce. If this is our first join, we also wait for each voter that has not confirmed our nonce.
- */
-static u64 awaited(const struct first_start *f)
-{
-	u64 set = 0;
-
-	for (u32 id = 0; id < f->n; id++)
-		if (*ENTRY(f->list, id) == UNKNOWN ||
-		    (id != f->self && is_ours(f, f->list) && !(f->confirmed & BIT_ULL(id))))
-			set |= BIT_ULL(id);
-	return set;
+	while ((s = pbft_cert_fetch_next(&f->ask_lists, now) ?:
+		    pbft_cert_fetch_next(&f->ask_relay, now))) {
+		pbft_join_lists_receive(&f->lists, s);
+		free(s);
+	}
+	while ((s = pbft_cert_fetch_next(&f->ask_epoch, now))) {
+		f->epoch_ended |= pbft_cert_verify(s, f->p->cluster) > 0;
+		free(s);
+	}
 }
 
 static int decide(struct first_start *f, int stop_fd, struct pbft_watchdog *watchdog)
 {
-	const struct pbft_cert_id cert_id = pbft_cert_id(f->p->cluster, PBFT_CERT_JOIN);
 	struct pollfd stop = { .fd = stop_fd, .events = POLLIN };
-	u64 ask_at = 0, log_at = 0, logged = 0;
-	struct pbft_cert *s;
+	u64 ask_at = 0;
 
 	for (;;) {
-		const u64 now = now_ns();
-		const int rc = f->changed ? publish(f) : 0;
+		const u64 now = now_ns(), awaited = pbft_join_lists_awaited(&f->lists);
+		const int rc = publish(f);
 
-		if (rc || !awaited(f))
+		if (rc || !awaited || f->epoch_ended)
 			return rc;
-		if (awaited(f) != logged && now >= log_at) {
-			logged = awaited(f);
-			log_at = now + LOG_INTERVAL;
-			pbft_log(LOG_NOTICE,
-				 "the new cluster waits for %s to join and to answer by TCP",
-				 REPLICAS(logged));
-		}
 		if (now >= ask_at) {
-			pbft_cert_fetch_from(&f->ask, f->p->cluster, awaited(f), cert_id, now);
+			if (ask_at)
+				explain(f, awaited, now);
+			ask(f, awaited, now);
 			ask_at = now + ASK_INTERVAL;
 		}
 		pbft_watchdog_tick(watchdog, now);
 		if (poll(&stop, 1, POLL_MS) > 0)
 			return -EINTR;
-		while ((s = pbft_cert_fetch_next(&f->ask, now_ns()))) {
-			receive_list(f, s);
-			free(s);
-		}
+		receive(f, now_ns());
 	}
 }
 
@@ -168,8 +199,7 @@ static int load_nonce(struct first_start *f)
 		return 0;
 	if (!ret) {
 		memcpy(f->nonce, data, len);
-		ret = len == sizeof(f->nonce) && !memchr(data, 0, len) && data[0] != UNKNOWN ?
-		      1 : -EBADMSG;
+		ret = len == sizeof(f->nonce) && !memchr(data, 0, len) && isxdigit(data[0]) ? 1 : -EBADMSG;
 		free(data);
 	}
 	if (ret < 0)
@@ -179,9 +209,9 @@ static int load_nonce(struct first_start *f)
 }
 
 int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchdog *watchdog,
-		     bool *genesis)
+		     struct pbft_activity_file *activity, bool *genesis)
 {
-	struct first_start f = { .p = p, .n = p->cluster->n_replicas };
+	struct first_start f = { .p = p, .activity = activity, .began = now_ns() };
 	int rc = load_nonce(&f);
 
 	if (rc <= 0)
@@ -189,14 +219,16 @@ int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchd
 	*genesis = false;
 	if (p->own || !pbft_is_voter(p))
 		return pbft_first_start_done(p);
-	f.self = p->self->id;
 	pbft_notify_ready();
 	pbft_notify("STATUS=Waits for the other machines to join");
-	rc = load_list(&f) ?: decide(&f, stop_fd, watchdog);
-	pbft_cert_fetch_end(&f.ask);
+	rc = load_lists(&f) ?: decide(&f, stop_fd, watchdog);
+	*genesis = !rc && !f.epoch_ended && !pbft_joined_before(&f.lists);
+	pbft_cert_fetch_end(&f.ask_lists);
+	pbft_cert_fetch_end(&f.ask_relay);
+	pbft_cert_fetch_end(&f.ask_epoch);
+	pbft_join_lists_end(&f.lists);
 	if (rc)
 		return rc;
-	*genesis = is_ours(&f, f.list);
 	if (*genesis)
 		pbft_log(LOG_NOTICE, "all voters have joined, and the cluster begins");
 	else

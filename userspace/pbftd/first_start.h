@@ -3,17 +3,15 @@
  * Decides whether a replica that pbftctl join has installed may start as one that has never voted.
  * An empty disk does not prove that, because the operator may repeat the join after losing a disk.
  *
- * Each join therefore generates a random nonce. Each daemon durably records the first nonce that it
- * sees from every voter, and publishes that list with its signature. A replica starts as new only
- * if its nonce is in the list of every other voter.
- *
- * A repeated join has another nonce, so it is detected as long as one correct voter has kept its
- * list. The replica then starts as one that has lost the record of its votes.
+ * The voters therefore exchange signed lists by TCP (membership/join_lists.h). They detect a
+ * repeated join as long as one correct voter has kept its list. The replica then starts as one that
+ * has lost the record of its votes.
  */
 #ifndef PBFT_PBFTD_FIRST_START_H
 #define PBFT_PBFTD_FIRST_START_H
 
 #include "pbftd/config/node_config.h"
+#include "pbftd/monitor/activity.h"
 #include "pbftd/monitor/sd_notify.h"
 
 /*
@@ -23,7 +21,7 @@
  * message in p->err.
  */
 int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchdog *watchdog,
-		     bool *genesis);
+		     struct pbft_activity_file *activity, bool *genesis);
 /*
  * Remove the marker file of pbftctl join. Call this once the replica runs, because its journal then
  * records whether it has voted. Return 0, or -errno with p->err.

@@ -18,6 +18,7 @@
 #include "lib/util/clock.h"
 #include "lib/cli/output.h"
 #include "lib/cli/no_coredump.h"
+#include "lib/crypto/algorithms.h"
 #include "lib/log/log.h"
 #include "pbftd/monitor/status_file.h"
 
@@ -253,6 +254,9 @@ static int bind_backend(struct daemon *d)
 				 "%s; the daemon retries until the instance is up",
 				 d->backend->err);
 		logged = true;
+		pbft_activity_set(&d->activity, PBFT_AWAITS_INSTANCE,
+				  "the daemon waits for its replica: %s.\nStart the instance with pbftctl up, or restart the daemon with --cluster and --key.",
+				  d->backend->err);
 		if (wait_for(d, -1, BIND_INTERVAL))
 			return 1;
 		pbft_watchdog_tick(&d->watchdog, now_ns());
@@ -264,6 +268,7 @@ static int bind_backend(struct daemon *d)
 	rc = pbft_daemon_bound(d);
 	if (rc)
 		return rc;
+	pbft_activity_set(&d->activity, PBFT_RUNS_REPLICA, "the daemon runs its replica.");
 	d->ready = votes(d);
 	report_ready(d);
 	return 0;
@@ -341,6 +346,25 @@ static int run_event_loop(struct daemon *d)
 	}
 }
 
+static void report_standby(struct daemon *d, const struct pbft_node_config *p)
+{
+	pbft_log(LOG_INFO,
+		 "replica %u stands by in epoch %u: a standby does not vote until a membership change makes it a voter",
+		 p->self->id, p->cluster->cfg.epoch);
+	pbft_activity_set(&d->activity, PBFT_STANDS_BY,
+			  "replica %u is a standby in epoch %u, and runs no replica until it becomes a voter.\nRun pbftctl doctor on a voter's machine to examine the cluster.",
+			  p->self->id, p->cluster->cfg.epoch);
+}
+
+static void report_no_member(struct daemon *d, const struct pbft_node_config *p)
+{
+	pbft_log(LOG_WARNING, "%s is not the key of any member in epoch %u: waiting for a later epoch; if this machine has lost its disk or was restored from an image, replace it with \"pbftctl invite MACHINE --replace ID\"; if it is new, restart pbftd with a cluster file (-c) that lists its public key",
+		 d->o.user.key_path, p->cluster->cfg.epoch);
+	pbft_activity_set(&d->activity, PBFT_IS_NO_MEMBER,
+			  "this machine's key is not the key of any member in epoch %u. Each epoch has new keys, so a bundle or an image of an earlier one is obsolete.\nStop this daemon and move its files away. Unless the machine was removed on purpose, replace it: run \"pbftctl invite MACHINE --replace ID\" with another port for MACHINE, and join with the new bundle.",
+			  p->cluster->cfg.epoch);
+}
+
 static int run_standby(struct daemon *d)
 {
 	const struct pbft_node_config *p = &d->manager.config;
@@ -348,12 +372,9 @@ static int run_standby(struct daemon *d)
 	int rc;
 
 	if (p->self && !p->no_endpoint)
-		pbft_log(LOG_INFO,
-			 "replica %u stands by in epoch %u: a standby does not vote until a membership change makes it a voter",
-			 p->self->id, p->cluster->cfg.epoch);
+		report_standby(d, p);
 	else if (!p->self)
-		pbft_log(LOG_WARNING, "%s is not the key of any member in epoch %u: waiting for a later epoch; if this machine is new, restart pbftd with a cluster file (-c) that lists its public key",
-			 d->o.user.key_path, p->cluster->cfg.epoch);
+		report_no_member(d, p);
 	pbft_notify_ready();
 	pbft_notify(p->no_endpoint ? "STATUS=Cannot listen on its endpoint" : "STATUS=Stands by");
 	if (d->o.status)
@@ -445,6 +466,10 @@ static int run_voter(struct daemon *d)
 
 static int run_daemon(struct daemon *d)
 {
+	if (pbft_crypto_require(PBFT_NEED_ALL) == -ENOPKG) {
+		snprintf(d->err, sizeof(d->err), "%s", pbft_crypto_missing_text());
+		return -ENOPKG;
+	}
 	for (;;) {
 		int rc = pbft_daemon_open(d) ?: d->backend ? run_voter(d) : run_standby(d);
 
@@ -469,11 +494,24 @@ static bool is_final(int rc)
 	return false;
 }
 
+/* Is --db the directory of a replica, in which no other daemon runs? */
+static bool owns_database(const struct daemon *d)
+{
+	char path[PATH_MAX];
+
+	if (d->activity.fd < 0)
+		return false;
+	snprintf(path, sizeof(path), "%s/data.mdb", d->o.db);
+	return !access(path, F_OK) || !access(d->manager.config.dir, F_OK);
+}
+
 int main(int argc, char **argv)
 {
 	struct daemon d = {
 		.sigfd = -1, .hupfd = -1, .pidfd = -1, .reporter.fd = -1,
+		.activity = { .o = &d.o, .config = &d.manager.config, .fd = -1 },
 		.manager.listeners.frontend.lock = PTHREAD_MUTEX_INITIALIZER,
+		.manager.listeners.clone.lock = PTHREAD_MUTEX_INITIALIZER,
 	};
 	int rc;
 
@@ -496,7 +534,7 @@ int main(int argc, char **argv)
 		pbft_log(LOG_ERR, "%s", d.err);
 	else
 		log_stopped(&d);
-	if (d.store)
+	if (d.store || (rc < 0 && owns_database(&d)))
 		pbft_self_check_exit(&d.reporter.check, rc < 0 ? d.err : NULL);
 	pbft_notify("STOPPING=1");
 	pbft_daemon_close(&d);

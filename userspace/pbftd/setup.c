@@ -76,6 +76,13 @@ static int open_control(struct daemon *d)
 	return 0;
 }
 
+static void starts(struct daemon *d, const char *step)
+{
+	pbft_activity_set(&d->activity, PBFT_STARTS,
+			  "the daemon is starting, and %s.\nWait for it. If this takes minutes, read its log and check its disk.",
+			  step);
+}
+
 static int skip_operations(struct daemon *d)
 {
 	int rc = 0;
@@ -176,7 +183,9 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 	if (!rc && p->self)
 		rc = pbft_config_error(d, pbft_listener_open(&d->manager.listeners, p, p->cluster));
 	if (!rc)
-		rc = pbft_config_error(d, pbft_first_start(p, d->sigfd, &d->watchdog, &u->genesis));
+		rc = pbft_config_error(d, pbft_first_start(p, d->sigfd, &d->watchdog, &d->activity,
+							   &u->genesis));
+	starts(d, "opens its journal");
 	if (!rc && u->genesis && !p->own && !d->store->head.seq)
 		d->executed = 0;
 	/*
@@ -254,6 +263,12 @@ static int open_member(struct daemon *d, struct pbft_node_config *p)
 		return rc;
 	pbft_log(LOG_ERR, "%s; this replica does not vote until it can listen there. To give it another address, run \"pbftctl change move ID ENDPOINT\"",
 		 d->err);
+	pbft_activity_set(&d->activity, PBFT_AWAITS_ENDPOINT,
+			  "replica %u does not run: %s.\n%s. To give it another address, run \"pbftctl change move %u ENDPOINT\".",
+			  p->self->id, d->err, rc == -EADDRINUSE ?
+			  "Stop the program that has this port, or this daemon if it is a second one with the same key" :
+			  "Give this machine its address back, or stop this daemon if the machine is a clone",
+			  p->self->id);
 	return write_pidfile(d);
 }
 
@@ -270,6 +285,7 @@ int pbft_daemon_open(struct daemon *d)
 	struct pbft_node_config *p = &d->manager.config;
 	int rc = 0;
 
+	starts(d, "opens its database and its service");
 	if (d->o.user.cluster_path && !p->cluster)
 		rc = pbft_config_error(d, pbft_node_open(p, &d->o));
 	if (rc)
@@ -283,7 +299,7 @@ int pbft_daemon_open(struct daemon *d)
 	if (rc)
 		return rc;
 	pbft_manager_begin(&d->manager, d->store, d->backend);
-	pbft_reporter_begin(&d->reporter, d->store, d->backend);
+	pbft_reporter_begin(&d->reporter, d->store, d->backend, &d->activity);
 	return 0;
 }
 
@@ -305,10 +321,15 @@ static int serve_open_clients(struct daemon *d)
 
 int pbft_daemon_bound(struct daemon *d)
 {
+	const bool has_clock = d->store && d->store->service && d->store->service->tick;
+
+	/* The other daemons report the time already, so accept their clients from the start. */
+	if (has_clock && d->backend->can_vote)
+		d->backend->ops->add_limit_clients(d->backend);
 	if (d->store && d->backend->can_vote)
 		pbft_limit_voter_begin(&d->limit_voter, pbft_app_limit(d->app),
 				       d->manager.config.key);
-	else if (d->store && d->store->service && d->store->service->tick)
+	else if (has_clock)
 		pbft_log(LOG_WARNING, "this daemon cannot report the time to the cluster, because %s; leases expire and compaction frees space only while at least f + 1 voters report it",
 			 d->backend->why_no_client);
 	return pbft_config_error(d, pbft_first_start_done(&d->manager.config)) ?:
@@ -392,6 +413,7 @@ void pbft_daemon_close(struct daemon *d)
 	pbft_key_file_check(&d->manager.config, U64_MAX);
 	pbft_node_close(&d->manager.config);
 	close_state(d);
+	pbft_activity_end(&d->activity);
 	remove_pidfile(d);
 	pbft_control_close(d->control, d->err);
 }

@@ -30,6 +30,11 @@
 #define PBFT_DF_VOLATILE	(1u << 11)	/* the database or journal is stored only in RAM */
 /* The service's program is a binary, so its checksum differs between architectures. */
 #define PBFT_DF_PROGRAM_BINARY	(1u << 12)
+#define PBFT_DF_CLONED		(1u << 13)	/* a second daemon runs with this daemon's key */
+/* The store has lately refused a write for lack of room, and has no more room since. */
+#define PBFT_DF_STORE_FULL	(1u << 14)
+/* net.core.rmem_max or wmem_max has limited the socket buffers of the userspace replica. */
+#define PBFT_DF_SHORT_BUFFERS	(1u << 15)
 
 /* This file in the database directory holds the error with which the daemon last exited. */
 #define PBFT_LAST_ERROR_FILE	"last-error"

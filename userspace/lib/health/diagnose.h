@@ -52,6 +52,19 @@ static inline u64 pbft_health_interval(u32 n)
  */
 #define PBFT_HEALTH_IDLE_FACTOR	10
 
+/*
+ * Does the report @m name a refused client that an operator should know of? The daemons' own
+ * clients are refused for a moment after a restart and at each new epoch. If that lasts, their
+ * replica is refused too, which is reported instead.
+ */
+static inline bool pbft_refuses_client(const struct pbft_report *m)
+{
+	const u32 id = le32_to_cpu(m->client);
+
+	return id && !(pbft_is_limit_id(id) &&
+		       (m->client_drop == PBFT_DROP_SENDER || m->client_drop == PBFT_DROP_EPOCH));
+}
+
 void pbft_diagnosis(const struct pbft_health_query *s, const struct pbft_start *start,
 		    struct pbft_diagnosis *why);
 /*

@@ -166,6 +166,8 @@ struct pbft_backend {
 	bool mute;		/* kernel backend: the replica does not vote yet */
 	struct pbft_stall_log stall_log;
 	u64 diverged_at;	/* when our state last differed from the peers'; 0: never */
+	bool store_full;	/* see PBFT_DF_STORE_FULL */
+	bool short_buffers;	/* see PBFT_DF_SHORT_BUFFERS */
 	/*
 	 * Optional: sees each datagram from a peer's daemon before the application does. It returns
 	 * true if it has consumed the datagram.

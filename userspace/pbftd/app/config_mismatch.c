@@ -36,9 +36,12 @@ static const char *refusal(u8 drop)
 static void log_client(struct pbft_mismatch *m, const struct pbft_report *own, u64 now)
 {
 	const u32 id = le32_to_cpu(own->client);
+	const bool is_member = id > PBFT_MEMBER_IDS;
 	int unused = -1;
 
-	for (int i = 0; id && i < PBFT_CLIENTS_LOGGED; i++) {
+	if (!pbft_refuses_client(own) || (is_member && own->client_drop == PBFT_DROP_EPOCH))
+		return;
+	for (int i = 0; i < PBFT_CLIENTS_LOGGED; i++) {
 		if (!m->clients[i].at || now - m->clients[i].at > REPEAT_AFTER)
 			unused = i;
 		else if (m->clients[i].id == id && m->clients[i].drop == own->client_drop)
@@ -49,8 +52,12 @@ static void log_client(struct pbft_mismatch *m, const struct pbft_report *own, u
 	m->clients[unused].id = id;
 	m->clients[unused].drop = own->client_drop;
 	m->clients[unused].at = now;
-	pbft_log(LOG_WARNING, "dropping messages from client %u: %s", id,
-		 refusal(own->client_drop));
+	if (is_member)
+		pbft_log(LOG_NOTICE, "dropping messages from the daemon of the machine with Serial = %u: %s",
+			 id - PBFT_MEMBER_IDS, refusal(own->client_drop));
+	else
+		pbft_log(LOG_WARNING, "dropping messages from client %u: %s", id,
+			 refusal(own->client_drop));
 }
 
 /* ---- settings that differ between replicas ----------------------------------------- */

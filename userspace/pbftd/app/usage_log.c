@@ -5,9 +5,11 @@
 
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
+#include "store/service_ops.h"
 #include "usage_log.h"
 
 #define DISK_INTERVAL	(10 * NSEC_PER_SEC)
+#define FULL_FOR	(600 * NSEC_PER_SEC)	/* how long a refused write is remembered */
 #define DISK_WARN_MAX	(1ull << 30)	/* never warn while this much disk space is free */
 
 static void log_limit(struct pbft_usage_log *u, const struct pbft_store *st)
@@ -19,6 +21,19 @@ static void log_limit(struct pbft_usage_log *u, const struct pbft_store *st)
 		 (unsigned long long)st->limit, st->opts.map_size);
 }
 
+/* A refusal while half of the store is free says more about the write than about the store. */
+static bool is_full(struct pbft_usage_log *u, const struct pbft_store *st, u64 now)
+{
+	const u64 room = st->limit - min(st->limit, st->used);
+
+	if (st->refused) {
+		u->refused_at = now;
+		u->refused_room = room;
+	}
+	return u->refused_at && now - u->refused_at < FULL_FOR && room <= u->refused_room &&
+	       room < st->limit / 2;
+}
+
 static void check_usage(struct pbft_usage_log *u, struct pbft_store *st,
 			const struct pbft_backend *b)
 {
@@ -26,11 +41,13 @@ static void check_usage(struct pbft_usage_log *u, struct pbft_store *st,
 	const u32 level = st->refused ? 100 : percent >= 95 ? 95 : percent >= 80 ? 80 : 0;
 
 	if (level > u->percent) {
-		pbft_log(LOG_WARNING, "%s: %llu of %llu bytes are used: %s; restart one replica after the other with a larger --map-size",
+		pbft_log(LOG_WARNING, "%s: %llu of %llu bytes are used: %s; %s, or restart one replica after the other with a larger --map-size",
 			 st->opts.dir, (unsigned long long)st->used,
 			 (unsigned long long)st->limit,
 			 level == 100 ? "the store is full, and writes are refused" :
-					"the store is nearly full");
+					"the store is nearly full",
+			 strcmp(pbft_store_service_name(st), "mvcc") ? "delete records" :
+			 "discard the history with \"pbft-kv compact\"");
 		if (!st->limit_replicated && !b->can_vote)
 			pbft_log(LOG_WARNING,
 				 "this daemon cannot vote on the store limit, because %s",
@@ -64,9 +81,10 @@ static void check_disk(struct pbft_usage_log *u, const struct pbft_store *st)
 }
 
 void pbft_usage_log_tick(struct pbft_usage_log *u, struct pbft_store *st,
-			 const struct pbft_backend *b, u64 now)
+			 struct pbft_backend *b, u64 now)
 {
 	log_limit(u, st);
+	b->store_full = is_full(u, st, now);
 	check_usage(u, st, b);
 	if (now >= u->check_disk_at) {
 		check_disk(u, st);

@@ -12,9 +12,10 @@ struct pbft_usage_log {
 	u32 percent;		/* the share of the limit that the last warning was about */
 	bool disk_full;		/* a nearly full disk has been logged */
 	u64 check_disk_at;
+	u64 refused_at, refused_room;	/* the last refused write, and the bytes that were free */
 };
 
 void pbft_usage_log_tick(struct pbft_usage_log *u, struct pbft_store *st,
-			 const struct pbft_backend *b, u64 now);
+			 struct pbft_backend *b, u64 now);
 
 #endif /* PBFT_PBFTD_APP_USAGE_LOG_H */

@@ -8,6 +8,7 @@
 #include "control.h"
 #include "lib/crypto/crypto.h"
 #include "lib/log/log.h"
+#include "lib/util/socket_buffers.h"
 
 /* ---- callbacks from the replica ----------------------------------------------- */
 
@@ -398,6 +399,7 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 		return rc;
 	}
 	u->notify.replica = u->replica;
+	u->b.short_buffers = pbft_socket_buffers_short(user_fd(&u->b), PBFT_SOCKET_BYTES, NULL, 0);
 	log_journal(u);
 	u->b.stall_log.start = (struct pbft_start){ opts->genesis, u->journal };
 	u->b.ops = &user_ops;

@@ -80,7 +80,7 @@ void pbft_given_file_check(const struct pbft_node_config *p)
 	if (same_change(given, own))
 		warn_if_edited(p, given);
 	else if (given->cfg.epoch <= own->cfg.epoch && given->change <= own->change)
-		pbft_log(LOG_WARNING, "%s is out of date (epoch %u, change %u) and has no effect: the daemon uses %s/cluster.conf (epoch %u, change %u), which is also the file to use when restoring a snapshot",
+		pbft_log(LOG_NOTICE, "%s is out of date (epoch %u, change %u) and has no effect: the daemon uses %s/cluster.conf (epoch %u, change %u), which is also the file to use when restoring a snapshot",
 			 path, given->cfg.epoch, given->change, p->dir, own->cfg.epoch, own->change);
 	pbft_cluster_close(given);
 }

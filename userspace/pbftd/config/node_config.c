@@ -272,6 +272,7 @@ static const char *const kind_names[PBFT_CERT_KINDS] = {
 	[PBFT_REQUIREMENTS] = "requirements",
 	[PBFT_CERT_JOIN] = "joined",
 	[PBFT_STANDBY_REPORT] = "standby",
+	[PBFT_CERT_JOIN_RELAY] = "relayed",
 };
 
 static bool is_failure(u32 kind)

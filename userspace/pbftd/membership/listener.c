@@ -18,6 +18,7 @@ struct pbft_listener {
 	struct sockaddr_storage at;
 	const char *dir;
 	struct pbft_frontend *frontend;
+	struct pbft_clone_check *clone;
 	struct pbft_server server;
 	pthread_t thread;
 	int stop;
@@ -48,6 +49,22 @@ static size_t open_client_encrypted(struct pbft_listener *d, struct pbft_connect
 	return done;
 }
 
+_Static_assert(sizeof(struct pbft_greeting) <= sizeof(struct pbft_open_encrypted_query),
+	       "a greeting must fit into a connection's buffer");
+
+static size_t greeting(struct pbft_listener *d, struct pbft_connection *c)
+{
+	struct pbft_greeting g;
+
+	if (c->in_len < sizeof(g))
+		return 0;
+	memcpy(&g, c->in, sizeof(g));
+	if (pbft_clone_answer(d->clone, &g))
+		pbft_server_send(&d->server, c, &g, sizeof(g));
+	c->ends = true;
+	return c->in_len;
+}
+
 static size_t request(struct pbft_server *server, struct pbft_connection *c)
 {
 	struct pbft_listener *d = container_of(server, struct pbft_listener, server);
@@ -60,6 +77,8 @@ static size_t request(struct pbft_server *server, struct pbft_connection *c)
 		return open_client(d, c);
 	if (!memcmp(c->in, PBFT_OPEN_ENCRYPTED_MAGIC, strlen(PBFT_OPEN_ENCRYPTED_MAGIC)))
 		return open_client_encrypted(d, c);
+	if (!memcmp(c->in, PBFT_GREETING_MAGIC, strlen(PBFT_GREETING_MAGIC)))
+		return greeting(d, c);
 	s = pbft_stored_cert(d->dir, *(const struct pbft_cert_id *)c->in);
 	if (s)
 		pbft_server_send(server, c, s, le32_to_cpu(s->len));
@@ -129,6 +148,7 @@ static int add(struct pbft_listeners *listeners, const char *dir, const struct s
 		return -ENOMEM;
 	*d = (struct pbft_listener){
 		.next = listeners->first, .at = *at, .dir = dir, .frontend = &listeners->frontend,
+		.clone = &listeners->clone,
 	};
 	rc = begin(d);
 	if (rc)
@@ -197,4 +217,5 @@ void pbft_listeners_close(struct pbft_listeners *listeners)
 {
 	while (listeners->first)
 		remove_at(&listeners->first);
+	pbft_clone_end(&listeners->clone);
 }

@@ -9,12 +9,14 @@
 #ifndef PBFT_PBFTD_MEMBERSHIP_LISTENER_H
 #define PBFT_PBFTD_MEMBERSHIP_LISTENER_H
 
+#include "clone.h"
 #include "pbftd/open/frontend.h"
 #include "pbftd/config/node_config.h"
 
 struct pbft_listeners {
 	struct pbft_listener *first;
 	struct pbft_frontend frontend;
+	struct pbft_clone_check clone;
 };
 
 /*

@@ -267,6 +267,7 @@ int pbft_manager_tick(struct pbft_manager *s, u64 now)
 	     (s->backend ? collect_bootstrap_cert(s, now) ?: publish_requirements(s, now) : 0);
 	if (rc || !s->config.self)
 		return rc;
+	s->due = min(s->due, pbft_clone_tick(&s->listeners.clone, &s->config, now));
 	pbft_detect_failures(s, now);
 	s->due = min(s->due, pbft_member_client_tick(s, now));
 	if (s->changed)

@@ -3,6 +3,7 @@
 
 #include "core/base/frag.h"
 #include "lib/log/log.h"
+#include "lib/util/hex.h"
 #include "pbftd/transfer/fetch.h"
 #include "reporter.h"
 
@@ -20,7 +21,7 @@
 /* Report packet loss only if this many probes are missing; fewer may be chance or reordering. */
 #define LOST_MIN	3
 #define CONNECT_TIME	(700 * NSEC_PER_MSEC)	/* a slower connection counts as failed */
-#define PUBLISH_EVERY	NSEC_PER_SEC
+#define PUBLISH_EVERY	PBFT_ACTIVITY_INTERVAL
 
 /* The message kind, which is sent in the header's level field. */
 enum kind { ASK, ASK_AND_MEASURE, ANSWER, PROBE };
@@ -91,20 +92,6 @@ static u8 loss_of(const struct pbft_probes *p)
 
 /* ---- checking TCP connections, and the reports of standbys ------------------------------ */
 
-static void to_hex(char *text, const void *data, size_t len)
-{
-	for (size_t i = 0; i < len; i++)
-		sprintf(text + 2 * i, "%02x", ((const u8 *)data)[i]);
-}
-
-static void from_hex(void *data, size_t len, const char *text)
-{
-	memset(data, 0, len);
-	len = min(len, strlen(text) / 2);
-	for (size_t i = 0; i < len; i++)
-		((u8 *)data)[i] = strtoul((char []){ text[2 * i], text[2 * i + 1], 0 }, NULL, 16);
-}
-
 static void receive_standby_report(struct pbft_reporter *r, const struct pbft_cert *s, u64 now)
 {
 	const struct pbft_cluster *c = config_of(r)->cluster;
@@ -129,7 +116,7 @@ static void receive_standby_report(struct pbft_reporter *r, const struct pbft_ce
 		 * report even if the daemon hangs. So a report counts as a sign of life only if its
 		 * timestamp has changed.
 		 */
-		from_hex(&report, sizeof(report), s->text);
+		pbft_from_hex(&report, sizeof(report), s->text);
 		if (report.clock != old->clock)
 			r->received_at[id] = now;
 		*old = report;
@@ -208,12 +195,14 @@ static void publish(struct pbft_reporter *r, u64 now)
 	struct pbft_node_config *p = config_of(r);
 	char text[2 * sizeof(struct pbft_daemon_report) + 1];
 	const struct pbft_digest none = { 0 };
-	struct pbft_daemon_report report;
+	struct pbft_daemon_report report = { 0 };
 	struct pbft_cert *s;
 
 	r->due = now + PUBLISH_EVERY;
-	if (!p->self)
+	if (!p->self) {
+		pbft_activity_renew(r->activity, &report);
 		return;
+	}
 	pbft_self_check(&r->check, &report, r->began, now);
 	memset(report.state, 0, sizeof(report.state));
 	memset(report.loss, PBFT_LOSS_UNKNOWN, sizeof(report.loss));
@@ -226,7 +215,8 @@ static void publish(struct pbft_reporter *r, u64 now)
 		report.no_tcp = cpu_to_le64(pbft_all_voters(PBFT_VOTERS(&p->cluster->cfg)) &
 					    ~r->check.manager->epoch_cert.ask.reached);
 	}
-	to_hex(text, &report, sizeof(report));
+	pbft_activity_renew(r->activity, &report);
+	pbft_to_hex(text, &report, sizeof(report));
 	s = pbft_cert_new(pbft_cert_id(p->cluster, PBFT_STANDBY_REPORT), NULL, &none, text);
 	if (s && !pbft_cert_sign(s, p->self->id, p->key))
 		pbft_node_publish(p, s);
@@ -412,9 +402,11 @@ static void open_socket(struct pbft_reporter *r)
 	pbft_nl_instance_free(in);
 }
 
-void pbft_reporter_begin(struct pbft_reporter *r, struct pbft_store *st, struct pbft_backend *b)
+void pbft_reporter_begin(struct pbft_reporter *r, struct pbft_store *st, struct pbft_backend *b,
+			 struct pbft_activity_file *activity)
 {
 	pbft_reporter_end(r);
+	r->activity = activity;
 	r->check.store = st;
 	r->reports = calloc(1, sizeof(*r->reports));
 	if (!r->reports)

@@ -11,6 +11,7 @@
 #ifndef PBFT_PBFTD_MONITOR_REPORTER_H
 #define PBFT_PBFTD_MONITOR_REPORTER_H
 
+#include "activity.h"
 #include "lib/certificate/fetch.h"
 #include "self_check.h"
 
@@ -22,6 +23,7 @@ struct pbft_reporter {
 	/* The fields below are valid from pbft_reporter_begin() to pbft_reporter_end(). */
 	struct pbft_backend *backend;	/* NULL on a standby */
 	struct pbft_daemon_health *reports;	/* the members' last reports; NULL: not running */
+	struct pbft_activity_file *activity;
 	u64 began;
 	u64 received_at[PBFT_N_MAX], answered_at[PBFT_N_MAX];
 	/* Until this time we assume that pbftctl doctor is still querying this daemon. */
@@ -54,7 +56,8 @@ struct pbft_reporter {
  * Start exchanging health reports with the other daemons. @b is NULL on a standby. If this fails,
  * the daemon keeps running, but cannot answer pbftctl doctor.
  */
-void pbft_reporter_begin(struct pbft_reporter *r, struct pbft_store *st, struct pbft_backend *b);
+void pbft_reporter_begin(struct pbft_reporter *r, struct pbft_store *st, struct pbft_backend *b,
+			 struct pbft_activity_file *activity);
 void pbft_reporter_end(struct pbft_reporter *r);
 /* Send the reports and probes that are due. Call in every loop iteration, and by r->due. */
 void pbft_reporter_tick(struct pbft_reporter *r, u64 now);

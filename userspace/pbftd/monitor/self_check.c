@@ -285,7 +285,14 @@ static u32 put_membership(struct pbft_self_check *c, struct pbft_daemon_report *
 		r->awaited_for = cpu_to_le64(now - c->pending_at);
 		put_line(&r->not_ready, m->member_client.not_ready, 0, false);
 	}
-	return PBFT_DF_ADMINS | (members->now ? PBFT_DF_FOUNDED : 0);
+	return PBFT_DF_ADMINS | (members->now ? PBFT_DF_FOUNDED : 0) |
+	       (m->listeners.clone.found ? PBFT_DF_CLONED : 0);
+}
+
+static u32 replica_flags(const struct pbft_backend *b)
+{
+	return (b->store_full ? PBFT_DF_STORE_FULL : 0) |
+	       (b->short_buffers ? PBFT_DF_SHORT_BUFFERS : 0);
 }
 
 void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u64 since, u64 now)
@@ -304,7 +311,7 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 		.clock = cpu_to_le64(clock), .uptime = cpu_to_le64(now - c->started),
 		.program = program->checksum,
 	};
-	r->flags = cpu_to_le32(c->file_flags | put_membership(c, r, now) |
+	r->flags = cpu_to_le32(c->file_flags | put_membership(c, r, now) | (b ? replica_flags(b) : 0) |
 			       (program->binary ? PBFT_DF_PROGRAM_BINARY : 0));
 	if (c->store)
 		put_store(r, c->store);
