@@ -80,4 +80,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The database of {{ $labels.job }} is nearly full.
-          reason: Writes are refused at the limit. Raising it takes a restart of each daemon.
+          reason: Writes are refused at the limit. With mvcc, pbft-kv compact frees space.

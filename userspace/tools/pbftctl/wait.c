@@ -250,8 +250,8 @@ static int wait_released(const struct wanted *w)
 {
 	char path[PATH_MAX], dir[PATH_MAX];
 
-	if (snprintf(path, sizeof(path), strchr(w->name, '/') ? "%s/%s" : PBFT_STATE_DIR "/%s/db/%s",
-		     w->name, PBFT_RELEASED_FILE) >= (int)sizeof(path))
+	if (snprintf(path, sizeof(path), "%s/" PBFT_RELEASED_FILE, database_path(w->name)) >=
+	    (int)sizeof(path))
 		return usage_error(w->cmd, "the name is too long");
 	snprintf(dir, sizeof(dir), "%.*s", (int)(strrchr(path, '/') - path), path);
 	while (access(path, F_OK)) {
@@ -276,11 +276,12 @@ static int wait_now(struct wanted *w)
 	w->began = now_ns();
 	w->progress |= isatty(STDERR_FILENO) && !wants_json;
 	/* Wait for a userspace replica's socket, because its process may still be starting. */
-	while (strchr(w->name, '/') && !is_listening(control_path(w->name))) {
+	while (is_path(w->name) && !is_listening(control_path(w->name))) {
 		if (w->or_down || (!w->deadline && now_ns() - w->began > START_TIME))
 			break;
 		if (w->deadline && now_ns() >= w->deadline) {
-			failed(w->cmd, "%s: timeout; no userspace replica runs there", w->name);
+			failed(w->cmd, "%s: timeout; %s", w->name,
+			       activity_text(w->name) ?: "no userspace replica runs there");
 			return EXIT_TIMEOUT;
 		}
 		poll(NULL, 0, POLL_MS);

@@ -125,6 +125,21 @@ int default_instance(const struct command *cmd, const char **name);
 /* Return the control socket for @name, valid until the next call, or NULL for a kernel instance. */
 const char *control_path(const char *name);
 bool is_listening(const char *path);
+/* Does @name refer to a file or directory, and not to an instance or a systemd service? */
+bool is_path(const char *name);
+/* Return the directory of the database of @name, valid until the next call. It need not exist. */
+const char *database_path(const char *name);
+
+/* ---- activity.c: daemons that run no replica ------------------------------ */
+
+struct pbft_activity;
+
+/* Read what the daemon of @name does, with printable strings. Return false if none runs. */
+bool read_activity(const char *name, struct pbft_activity *a);
+/* If the daemon of @name runs without its replica, return why, until the next call; else NULL. */
+const char *activity_text(const char *name);
+/* Return the name of the only systemd service whose daemon runs or has failed, or NULL. */
+const char *only_service(void);
 
 /* ---- change.c: an int result is 0, or an exit status after an error ------ */
 

@@ -164,7 +164,7 @@ const char *instance_file(const struct command *cmd, const char *name, const cha
 {
 	char *path;
 
-	if (strchr(name, '/')) {
+	if (is_path(name)) {
 		usage_error(cmd, "missing %s", what);
 		return NULL;
 	}
@@ -235,7 +235,8 @@ int get_instance(const struct command *cmd, struct pbft_nl *nl,
 		 const char *name, struct pbft_nl_instance **in)
 {
 	if (pbft_nl_get(nl, name, in))
-		return set_failed(cmd, nl, name);
+		return activity_text(name) ? failed(cmd, "%s: %s; %s", name, pbft_nl_error(nl),
+						    activity_text(name)) : set_failed(cmd, nl, name);
 	if (!*in)
 		return failed(cmd, "%s: the kernel returned no information about it", name);
 	return 0;

@@ -2,9 +2,9 @@
 /* pbftctl doctor: reports present and impending problems of the cluster, with remedies. */
 #include <ctype.h>
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "doctor.h"
-#include "lib/cli/default_paths.h"
 #include "lib/netlink/control_socket.h"
 #include "lib/util/file.h"
 
@@ -23,13 +23,16 @@ void finding(struct doctor *d, enum severity level, const char *code, u32 replic
 	     const char *fmt, ...)
 {
 	struct json_object *o = json_object_new_object();
-	char text[1024], *advice = text;
+	char text[1280], *advice = text;
 	va_list ap;
 
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	text[0] = toupper(text[0]);
+	if (strstr(text, "\"pbftctl change"))
+		snprintf(text + strlen(text), sizeof(text) - strlen(text),
+			 " A change takes effect after pbftctl sign and pbftctl submit.");
 	put_string(o, "severity", severities[level]);
 	put_string(o, "code", code);
 	if (replica != WHOLE_CLUSTER)
@@ -67,8 +70,8 @@ static void whole_cluster(struct doctor *d)
 			missing |= BIT_ULL(i);
 	if (views > max(1u, pbft_most_within(v, pbft_all_voters(v), v->faults)))
 		finding(d, PROBLEM, "views", WHOLE_CLUSTER,
-			"The view has changed %" PRIu64 " times during this check.\nIf nothing else is wrong, Timeout is too short for the load.",
-			views);
+			"The view has changed %" PRIu64 " times during this check.\nIf nothing else is wrong, Timeout is too short for the load: raise it %s.",
+			views, SET_BY(d, "Timeout=TIME"));
 	if (h->works || h->member[d->s->self].state == PBFT_MEMBER_CUT_OFF)
 		return;
 	if (h->weight_taking_part < h->weight_quorum)
@@ -126,26 +129,28 @@ static void run_checks(struct doctor *d)
 	doctor_logs(d, has_findings(d));
 }
 
-static int examine(const struct probe *v, const char *key_path, const char *operation)
+static void doctor_begin(struct doctor *d)
 {
-	struct doctor d = {
-		.v = v, .s = &v->s, .answered = pbft_health_answered(&v->s),
-		.others = U64_MAX >> (64 - v->s.n) & ~BIT_ULL(v->s.self),
-		.elapsed = now_ns() - v->began, .key_path = key_path, .operation = operation,
-		.unchecked = json_object_new_array(),
-	};
-	struct json_object *all = verdict_json(&v->health), *list = json_object_new_array();
-	bool wrong;
+	d->unchecked = json_object_new_array();
+	for (u32 i = 0; i < SEVERITIES; i++)
+		d->found[i] = json_object_new_array();
+}
+
+/*
+ * Print the findings and the verdict @health, and free @d. The verdict is NULL if the cluster has
+ * not been examined. Return the exit status.
+ */
+static int doctor_end(struct doctor *d, const struct pbft_health *health)
+{
+	struct json_object *all = verdict_json(health ?: &(struct pbft_health){ 0 });
+	struct json_object *list = json_object_new_array();
+	const bool wrong = has_findings(d);
 
 	put_json(all, "findings", list);
-	put_json(all, "unchecked", d.unchecked);
-	for (u32 i = 0; i < SEVERITIES; i++)
-		d.found[i] = json_object_new_array();
-	run_checks(&d);
-	wrong = has_findings(&d);
+	put_json(all, "unchecked", d->unchecked);
 	for (u32 i = 0; i < SEVERITIES; i++) {
-		for (size_t j = 0; j < json_object_array_length(d.found[i]); j++) {
-			struct json_object *o = json_object_array_get_idx(d.found[i], j);
+		for (size_t j = 0; j < json_object_array_length(d->found[i]); j++) {
+			struct json_object *o = json_object_array_get_idx(d->found[i], j);
 
 			json_object_array_add(list, json_object_get(o));
 			if (!wants_json)
@@ -155,14 +160,53 @@ static int examine(const struct probe *v, const char *key_path, const char *oper
 	if (wants_json) {
 		print_json(all);
 	} else {
-		print_unchecked(&d);
-		print_verdict(&v->health);
+		print_unchecked(d);
+		if (health)
+			print_verdict(health);
 		json_object_put(all);
 	}
 	for (u32 i = 0; i < SEVERITIES; i++)
-		json_object_put(d.found[i]);
-	free(d.daemons);
-	return !v->health.works ? EXIT_STALLED : wrong ? EXIT_FINDINGS : EXIT_OK;
+		json_object_put(d->found[i]);
+	free(d->daemons);
+	return health && !health->works ? EXIT_STALLED : wrong ? EXIT_FINDINGS : EXIT_OK;
+}
+
+static int examine(const struct probe *v, const char *key_path, const char *operation)
+{
+	struct doctor d = {
+		.v = v, .s = &v->s, .answered = pbft_health_answered(&v->s),
+		.others = U64_MAX >> (64 - v->s.n) & ~BIT_ULL(v->s.self),
+		.elapsed = now_ns() - v->began, .key_path = key_path, .operation = operation,
+		.admins = pbft_cluster_has_member_clients(&v->in->cluster),
+	};
+
+	doctor_begin(&d);
+	run_checks(&d);
+	return doctor_end(&d, &v->health);
+}
+
+static int examine_daemon(const struct pbft_activity *a)
+{
+	struct doctor d = { .admins = true };
+	int rc;
+
+	doctor_begin(&d);
+	doctor_activity(&d, a);
+	rc = doctor_end(&d, NULL);
+	return a->kind == PBFT_AWAITS_VOTERS ? EXIT_STALLED : rc;
+}
+
+/* Does the daemon of @name run without a replica? Give one that is starting @ns to finish. */
+static bool lacks_replica(const char *name, struct pbft_activity *a, u64 ns)
+{
+	const u64 until = now_ns() + ns;
+
+	while (read_activity(name, a)) {
+		if (a->kind != PBFT_STARTS || now_ns() >= until)
+			return a->kind != PBFT_RUNS_REPLICA;
+		usleep(PROBE_ROUND / 1000);
+	}
+	return false;
 }
 
 /*
@@ -172,14 +216,12 @@ static int examine(const struct probe *v, const char *key_path, const char *oper
 static void print_last_error(const struct command *cmd, const char *name)
 {
 	char path[PATH_MAX], text[1024];
+	struct pbft_activity a;
 	size_t len;
 	u8 *data;
 
-	if (!name)
-		return;
-	snprintf(path, sizeof(path), strchr(name, '/') ? "%s/" PBFT_LAST_ERROR_FILE :
-		 PBFT_STATE_DIR "/%s/db/" PBFT_LAST_ERROR_FILE, name);
-	if (pbft_file_read(path, 4096, &data, &len))
+	snprintf(path, sizeof(path), "%s/" PBFT_LAST_ERROR_FILE, database_path(name));
+	if (read_activity(name, &a) || pbft_file_read(path, 4096, &data, &len))
 		return;
 	failed(cmd, "the replica's daemon has ended with an error: %s",
 	       pbft_health_text(text, (char *)data, min(len, sizeof(text) - 1)));
@@ -195,6 +237,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		{ .name = "operation", .value = &operation },
 	};
 	u64 ns = TIME_DEFAULT;
+	struct pbft_activity activity;
 	struct probe v;
 	int rc;
 
@@ -203,8 +246,13 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (time && (!pbft_seconds_from_text(&ns, time, TIME_MAX) || ns < NSEC_PER_SEC))
 		return usage_error(cmd, "--time %s: not a time from 1s to 60min", time);
 	pbft_control_timeout = CONTROL_TIMEOUT;
+	rc = default_instance(cmd, &name);
+	if (rc)
+		return rc;
+	if (lacks_replica(name, &activity, ns))
+		return examine_daemon(&activity);
 	rc = probe_begin(&v, cmd, name);
-	if (rc && !v.nl)
+	if (rc)
 		print_last_error(cmd, name);
 	v.each_round = doctor_wake_daemons;
 	rc = rc ?: probe_for(&v, ns, false) ?: examine(&v, key, operation);
@@ -217,13 +265,14 @@ const struct command cmd_doctor = {
 	.args = "[NAME] [--time SECONDS] [-k FILE] [--operation TEXT] [--json]",
 	.summary = "Diagnose present and impending problems of the cluster, and suggest fixes.",
 	.help =
-	"Examines this replica, and queries all other replicas through it.\n"
+	"Examines this replica, and queries all other replicas through it. If the daemon runs\n"
+	"no replica, this reports why. NAME may be the directory of pbftctl join --dir.\n"
 	"  --time SECONDS  how long to observe; default 5, at least 1\n"
 	"  -k, --key FILE  a client's key, to compare the results that the replicas return;\n"
 	"                  default: the key that pbft-kv uses, if there is one\n"
 	"  --operation TEXT  a read-only request to send, if you run a service of your own\n"
 	"  --json          print one JSON object, in which each finding has a code\n"
-	"Exit status: 0 no problems found; 4 problems found, but the cluster works;\n"
-	"5 the cluster is stalled; 1 this replica cannot be queried.\n",
+	"Exit status: 0 no problems found; 4 problems found, but the cluster works or\n"
+	"was not examined; 5 the cluster is stalled; 1 this replica cannot be queried.\n",
 	.run = run,
 };

@@ -6,7 +6,7 @@
 #ifndef PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H
 #define PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H
 
-#include "lib/health/daemon_report.h"
+#include "lib/health/activity.h"
 #include "tools/pbftctl/common/probe.h"
 
 enum severity {
@@ -26,6 +26,7 @@ struct doctor {
 	u64 answered, others;
 	u64 elapsed;			/* ns since the health queries began */
 	const char *key_path, *operation;	/* the values of -k and --operation, or NULL */
+	bool admins;			/* only pbftctl change can alter the cluster file */
 
 	/* All daemons' reports, or NULL if the local daemon has not answered. */
 	struct pbft_daemon_health *daemons;
@@ -52,6 +53,21 @@ static inline bool daemon_has(const struct doctor *d, u32 id, u32 flag)
 	return d->reported & BIT_ULL(id) && le32_to_cpu(DAEMON(d, id)->flags) & flag;
 }
 
+static inline u64 daemons_with(const struct doctor *d, u32 flag)
+{
+	u64 set = 0;
+
+	for_each_replica(id, d->reported)
+		set |= (u64)daemon_has(d, id, flag) << id;
+	return set;
+}
+
+/* Does the local daemon run the service @name? d->daemons must not be NULL. */
+static inline bool is_service(const struct doctor *d, const char *name)
+{
+	return !strncmp(DAEMON(d, d->s->self)->service, name, sizeof(DAEMON(d, 0)->service));
+}
+
 static inline u64 voters_of(const struct doctor *d)
 {
 	return d->others | BIT_ULL(d->s->self);
@@ -68,7 +84,10 @@ void finding(struct doctor *d, enum severity level, const char *code, u32 replic
 void unchecked(struct doctor *d, const char *code, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
 
-#define SAME_FILE	"Give all replicas the same cluster file, and restart the one that had another."
+#define SAME_FILE	"Give all replicas the same cluster file, and restart the one that had another. If it then refuses its journal, delete that, and start it without --genesis."
+/* How a key of [Cluster] is set on all nodes. @setting is a literal, such as "Mtu=BYTES". */
+#define SET_BY(d, setting) \
+	((d)->admins ? "with \"pbftctl change set " setting "\"" : "in the cluster file of each node")
 
 void doctor_paths(struct doctor *d);		/* connectivity */
 void doctor_settings(struct doctor *d);		/* settings and clocks that must agree */
@@ -81,9 +100,13 @@ void doctor_replicas(struct doctor *d);		/* each replica's daemon, disk and voti
 void doctor_wake_daemons(const struct probe *v);
 void doctor_fetch_daemons(struct doctor *d);
 void doctor_daemons(struct doctor *d);		/* what each daemon finds wrong with itself */
+/* Report what the local daemon does in place of running a replica. This needs only d->found. */
+void doctor_activity(struct doctor *d, const struct pbft_activity *a);
 void doctor_services(struct doctor *d);		/* services and states that must agree */
 /* Check packet loss, TCP connectivity, standbys and membership changes. */
 void doctor_members(struct doctor *d);
+/* Check that the standby @id, whose report is @r, can read the membership. */
+void doctor_standby_reads(struct doctor *d, u32 id, const struct pbft_daemon_report *r);
 void doctor_results(struct doctor *d);		/* compare what a client gets from each replica */
 /*
  * Report the warning or error that each daemon has logged last. @wrong means that other checks have

@@ -29,15 +29,6 @@ static u64 reporters_of(const struct doctor *d, u64 who, size_t at, u32 id)
 #define REPORTERS_OF(d, who, field, id) \
 	reporters_of(d, who, offsetof(struct pbft_daemon_report, field), id)
 
-static u64 daemons_with(const struct doctor *d, u32 flag)
-{
-	u64 set = 0;
-
-	for_each_replica(id, d->reported)
-		set |= (u64)daemon_has(d, id, flag) << id;
-	return set;
-}
-
 /* ---- the network ------------------------------------------------------------------------ */
 
 static void loss(struct doctor *d)
@@ -94,16 +85,21 @@ static void check_tcp(struct doctor *d)
 
 /* ---- standbys --------------------------------------------------------------------------- */
 
+void doctor_standby_reads(struct doctor *d, u32 id, const struct pbft_daemon_report *r)
+{
+	if (!(le32_to_cpu(r->flags) & PBFT_DF_FOUNDED) && le64_to_cpu(r->uptime) > PBFT_OVERDUE)
+		finding(d, PROBLEM, "standby", id,
+			"The standby, replica %u, cannot read the membership from the voters.\nCheck the firewall for UDP between them.",
+			id);
+}
+
 static void standby(struct doctor *d, u32 id)
 {
 	const struct pbft_daemon_report *r = DAEMON(d, id), *ours = DAEMON(d, d->s->self);
 	const u64 theirs = le64_to_cpu(r->clock), local = le64_to_cpu(ours->clock);
 	const u64 offset = max(theirs, local) - min(theirs, local);
 
-	if (!daemon_has(d, id, PBFT_DF_FOUNDED) && le64_to_cpu(r->uptime) > PBFT_OVERDUE)
-		finding(d, PROBLEM, "standby", id,
-			"The standby, replica %u, cannot read the membership from the voters.\nCheck the firewall for UDP between them.",
-			id);
+	doctor_standby_reads(d, id, r);
 	if (le64_to_cpu(r->disk_free) <
 	    le64_to_cpu(ours->state_bytes) -
 		    min(le64_to_cpu(r->state_bytes), le64_to_cpu(ours->state_bytes)))
@@ -127,8 +123,8 @@ static void check_standbys(struct doctor *d)
 			standby(d, id);
 		else if (unreachable & BIT_ULL(id))
 			finding(d, s->replaces ? PROBLEM : WARNING, "standby", id,
-				"The standby, replica %u at %s, does not answer by TCP, so it cannot replace a voter.\nStart pbftd there and check the firewall, or remove it with \"pbftctl change forget\".",
-				id, s->of[id].endpoint);
+				"The standby, replica %u at %s, does not answer by TCP, so it cannot replace a voter.\nStart pbftd there and check the firewall, or remove it with \"pbftctl change forget %u\".",
+				id, s->of[id].endpoint, id);
 		else if (s->of[id].age != U64_MAX && d->elapsed >= PBFT_OVERDUE)
 			finding(d, WARNING, "standby", id,
 				"The daemon of the standby, replica %u, has published no report for %s.\nIt hangs, or its disk is full: read its log.",
@@ -139,7 +135,7 @@ static void check_standbys(struct doctor *d)
 	}
 	if (s->replaces && s->members == s->voters)
 		finding(d, NOTE, "standby", WHOLE_CLUSTER,
-			"ReplaceAfter is set, but the cluster has no standby.\nAdd one, or no failed voter can be replaced.");
+			"ReplaceAfter is set, but the cluster has no standby.\nAdd one with pbftctl invite, or no failed voter can be replaced.");
 }
 
 /* ---- membership changes ----------------------------------------------------------------- */

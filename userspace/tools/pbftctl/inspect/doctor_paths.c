@@ -4,9 +4,12 @@
 
 #include "core/base/subclient.h"
 #include "doctor.h"
+#include "lib/health/diagnose.h"
 
 /* The fewest rounds of health queries from which loss is estimated. */
 #define ROUNDS_FOR_LOSS	20
+/* A machine's key is valid for one epoch, so neither its bundle nor a backup can bring it back. */
+#define REPLACE	"If it is lost, or its key is from an earlier epoch, replace it with \"pbftctl invite MACHINE --replace %u\"."
 
 static const char *address(const struct doctor *d, u32 id)
 {
@@ -41,6 +44,37 @@ static void not_authentic(struct doctor *d, u32 id)
 			s->self, id);
 }
 
+static void other_epoch(struct doctor *d, u32 id, u32 theirs)
+{
+	const u32 ours = d->v->in->cluster.cfg.epoch, behind = theirs < ours ? id : d->s->self;
+
+	if (d->admins)
+		finding(d, PROBLEM, "setting", id,
+			"Replica %u has Epoch = %u, replica %u has %u.\nReplica %u fetches the new epoch by TCP: check the firewall, and run pbftctl doctor there. " REPLACE,
+			id, theirs, d->s->self, ours, behind, behind);
+	else
+		finding(d, PROBLEM, "setting", id,
+			"Replica %u has Epoch = %u, replica %u has %u.\n" SAME_FILE, id, theirs,
+			d->s->self, ours);
+}
+
+/* Report that replica @id is silent. @fmt continues the sentence after its name and address. */
+__attribute__((format(printf, 3, 4)))
+static void report_silent(struct doctor *d, u32 id, const char *fmt, ...)
+{
+	char how[256], replace[sizeof(REPLACE) + 8] = "";
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(how, sizeof(how), fmt, ap);
+	va_end(ap);
+	if (d->admins)
+		snprintf(replace, sizeof(replace), " " REPLACE, id);
+	finding(d, PROBLEM, "silent", id,
+		"Replica %u at %s %s.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.%s",
+		id, address(d, id), how, replace);
+}
+
 static void refused_here(struct doctor *d, u32 id)
 {
 	const struct pbft_nl_seen *is = &d->s->seen[id].is;
@@ -48,8 +82,7 @@ static void refused_here(struct doctor *d, u32 id)
 
 	switch (is->refused) {
 	case PBFT_DROP_EPOCH:
-		finding(d, PROBLEM, "setting", id, "Replica %u has Epoch = %u, replica %u has %u.\n" SAME_FILE,
-			id, is->epoch, d->s->self, d->v->in->cluster.cfg.epoch);
+		other_epoch(d, id, is->epoch);
 		break;
 	case PBFT_DROP_CLUSTER:
 		finding(d, PROBLEM, "setting", id,
@@ -100,10 +133,8 @@ static bool check_outbound(struct doctor *d, u32 id)
 			"The messages of replica %u are refused by %s: a key does not match.\nRun pbftctl doctor on replica %u to find out whose.",
 			id, REPLICAS(refusing), pbft_next_replica(refusing, 0));
 	else if (!receivers && !(d->answered & BIT_ULL(id)))
-		finding(d, PROBLEM, "silent", id,
-			"Replica %u at %s has been silent since %s, for %s.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",
-			id, address(d, id), timestamp_text(clock_ns(CLOCK_REALTIME) - ago).s,
-			duration_text(ago).s);
+		report_silent(d, id, "has been silent since %s, for %s",
+			      timestamp_text(clock_ns(CLOCK_REALTIME) - ago).s, duration_text(ago).s);
 	else if (cut_off)
 		report_unreachable(d, id, BIT_ULL(id), cut_off);
 	return !cut_off;
@@ -123,9 +154,8 @@ static void check_inbound(struct doctor *d, u32 id)
 	else if (d->v->health.member[id].heard < min_t(u64, now_ns() - d->v->began, 2 * NSEC_PER_SEC))
 		report_unreachable(d, id, timed_out | BIT_ULL(d->s->self), BIT_ULL(id));
 	else
-		finding(d, PROBLEM, "silent", id,
-			"Replica %u at %s does not answer, and its last message came %s ago.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",
-			id, address(d, id), duration_text(d->v->health.member[id].heard).s);
+		report_silent(d, id, "does not answer, and its last message came %s ago",
+			      duration_text(d->v->health.member[id].heard).s);
 }
 
 static void check_large_datagrams(struct doctor *d, u32 id)
@@ -138,8 +168,8 @@ static void check_large_datagrams(struct doctor *d, u32 id)
 		from |= (u64)(REPORTED(d->s, i, setting[PBFT_SET_MTU]) == mtu) << i;
 	if (from)
 		finding(d, PROBLEM, "large", id,
-			"Large datagrams from %s do not reach replica %u, though small ones do.\nThe path must carry %" PRIu64 " bytes of UDP: check its MTU and firewalls, or lower Mtu on all nodes.",
-			REPLICAS(from), id, mtu);
+			"Large datagrams from %s do not reach replica %u, though small ones do.\nThe path must carry %" PRIu64 " bytes of UDP: check its MTU and firewalls, or lower Mtu %s.",
+			REPLICAS(from), id, mtu, SET_BY(d, "Mtu=BYTES"));
 }
 
 static void check_link_quality(struct doctor *d, u32 id)
@@ -149,8 +179,9 @@ static void check_link_quality(struct doctor *d, u32 id)
 
 	if (delay > timeout / 4)
 		finding(d, WARNING, "delay", id,
-			"A message takes %s to replica %u and back, and Timeout is only %s.\nCheck the network and the load there, or raise Timeout.",
-			duration_text(delay).s, id, duration_text(timeout).s);
+			"A message takes %s to replica %u and back, and Timeout is only %s.\nCheck the network and the load there, or raise Timeout %s.",
+			duration_text(delay).s, id, duration_text(timeout).s,
+			SET_BY(d, "Timeout=TIME"));
 	if (!(d->lossy & BIT_ULL(id)) && asked >= ROUNDS_FOR_LOSS &&
 	    d->v->of[id].answers < asked * 4 / 5)
 		finding(d, WARNING, "loss", id,
@@ -161,7 +192,7 @@ static void check_link_quality(struct doctor *d, u32 id)
 static void refused_client(struct doctor *d, u32 client, u64 by, const char *why)
 {
 	const struct pbft_cluster *c = &d->v->in->cluster;
-	const bool admins = pbft_cluster_has_member_clients(c);
+	const bool admins = d->admins;
 	const bool listed = pbft_cluster_client(c, client);
 
 	if (admins && client > PBFT_MEMBER_IDS && !listed)
@@ -204,7 +235,7 @@ static void clients(struct doctor *d)
 			why = "it lacks Encrypt = yes";
 		else if (m->client_drop == PBFT_DROP_ENCRYPTED)
 			why = "it has Encrypt = yes, unlike the cluster";
-		if (m->client)
+		if (pbft_refuses_client(m))
 			refused_client(d, le32_to_cpu(m->client), by, why);
 	}
 }

@@ -29,11 +29,27 @@ static void disk(struct doctor *d, u32 id)
 		finding(d, WARNING, "disk-full", id,
 			"The disk of replica %u is nearly full: %s are left.\nFree some space there: its daemon exits when the disk is full.",
 			id, size_text(left).s);
-	/* Report a nearly full database only once, because all replicas hold the same data. */
-	if (id == pbft_health_plurality(d->s, REPORTED_AT(state_limit)) && used >= limit / 5 * 4)
-		finding(d, WARNING, "database-full", WHOLE_CLUSTER,
-			"The database is nearly full: %s of %s are used.\nDelete records, or restart one replica after the other with a larger pbftd --map-size.",
-			size_text(used).s, size_text(limit).s);
+}
+
+/* All replicas hold the same data, so one finding covers them. */
+static void database(struct doctor *d)
+{
+	const u32 id = pbft_health_plurality(d->s, REPORTED_AT(state_limit));
+	const u64 used = REPORTED(d->s, id, state_bytes), limit = REPORTED(d->s, id, state_limit);
+	const u64 refusing = daemons_with(d, PBFT_DF_STORE_FULL) & voters_of(d);
+	const bool full = pbft_has_honest(PBFT_VOTERS(&d->v->in->cluster.cfg), refusing);
+	const char *remedy = "Delete records, with the service mvcc also run pbft-kv compact";
+
+	if (!limit || (!full && used < limit / 5 * 4))
+		return;
+	if (d->daemons)
+		remedy = is_service(d, "mvcc") ?
+			 "Deleted and overwritten values stay in the history. Discard it with \"pbft-kv compact $(pbft-kv revision)\", after deleting the keys that you do not need" :
+			 "Delete records";
+	finding(d, full ? PROBLEM : WARNING, "database-full", WHOLE_CLUSTER,
+		"The database is %s: %s of %s are used.\n%s. Or restart one replica after the other with a larger pbftd --map-size.",
+		full ? "full, and refuses writes" : "nearly full", size_text(used).s,
+		size_text(limit).s, remedy);
 }
 
 /* Check the daemon of @id. Return true if it is healthy. */
@@ -138,8 +154,9 @@ static void check_misbehavior(struct doctor *d, u32 id)
 			id, REPLICAS(reporters));
 	if (generation >= GENERATION_LATE)
 		finding(d, WARNING, "generations", id,
-			"Replica %u uses generation %u of its keys, and 255 is the last.\nPlan a new Epoch.",
-			id, generation);
+			"Replica %u uses generation %u of its keys, and 255 is the last.\n%s.",
+			id, generation,
+			d->admins ? "Begin a new epoch with \"pbftctl change rekey\"" : "Plan a new Epoch");
 }
 
 void doctor_replicas(struct doctor *d)
@@ -155,6 +172,7 @@ void doctor_replicas(struct doctor *d)
 		if (daemon_of(d, i))
 			view(d, i);
 	}
+	database(d);
 	check_non_voting(d);
 	for (u32 i = 0; i < d->s->n; i++)
 		check_misbehavior(d, i);

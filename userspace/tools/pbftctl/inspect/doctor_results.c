@@ -97,11 +97,6 @@ static int sample_own(struct pbft_client *c, const char *operation)
 	return rc;
 }
 
-static bool is_service(const struct doctor *d, const char *name)
-{
-	return !strncmp(d->daemons->of[d->s->self].report.service, name, 16);
-}
-
 /*
  * Read a sample of the data, and compare the replicas' replies. A faulty daemon might forge the
  * results of only ordered reads or only unordered ones, so try both.

@@ -43,7 +43,7 @@ static u64 check_names(struct doctor *d)
 			same |= BIT_ULL(id);
 		else
 			finding(d, PROBLEM, "service", id,
-				"Replica %u runs the service %s, and %s the service %s.\nStart it with the same --service, and an empty database.",
+				"Replica %u runs the service %s, and %s the service %s.\nStop it, delete the file data.mdb of its database, and start it with the same --service. Keep its journal and its other files.",
 				id, SERVICE(d, id), REPLICAS(most), SERVICE(d, model));
 	}
 	return same;
@@ -132,16 +132,17 @@ static void states(struct doctor *d)
 
 /*
  * Check for storage in memory, and for differing --map-size. If all members keep their data in
- * memory, that is probably intentional and is not reported.
+ * memory, that may be intentional and is only a note.
  */
 static void check_storage(struct doctor *d)
 {
 	const u64 most = largest_agreeing(d, d->reported, FIELD(map_size));
 	const u32 model = pbft_next_replica(most, 0);
-	u64 in_memory = 0;
+	const u64 in_memory = daemons_with(d, PBFT_DF_VOLATILE);
 
-	for_each_replica(id, d->reported)
-		in_memory |= (u64)daemon_has(d, id, PBFT_DF_VOLATILE) << id;
+	if (in_memory == d->reported)
+		finding(d, NOTE, "volatile", WHOLE_CLUSTER,
+			"All replicas keep their databases or journals in a file system in memory, such as tmpfs, so one power cut loses the data.\nStop one replica after the other, and move its files to a disk. A container needs a volume for them.");
 	for_each_replica(id, in_memory == d->reported ? 0 : in_memory)
 		finding(d, WARNING, "volatile", id,
 			"Replica %u keeps its database or journal in a file system in memory, and loses it at a reboot.\nCheck that its disk is mounted.",

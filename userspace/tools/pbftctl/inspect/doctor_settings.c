@@ -62,9 +62,11 @@ static void members(struct doctor *d, u32 id)
 	if (REPORTED(s, usual, own_key) &&
 	    REPORTED(s, id, client_keys) != REPORTED(s, usual, client_keys))
 		finding(d, WARNING, "clients", id,
-			"The clients or client keys of replica %u differ from those of replica %u: the first has %s, the second %s.\nGive all replicas the same cluster file, and run pbftctl reload.",
+			"The clients or client keys of replica %u differ from those of replica %u: the first has %s, the second %s.\n%s.",
 			id, usual, value_of(d, id, PBFT_SET_CLIENTS).s,
-			value_of(d, usual, PBFT_SET_CLIENTS).s);
+			value_of(d, usual, PBFT_SET_CLIENTS).s, d->admins ?
+			"A replica applies a change of the clients when it has executed it. If this lasts, read its log" :
+			"Give all replicas the same cluster file, and run pbftctl reload");
 }
 
 static u32 median_clock(const struct doctor *d)
@@ -114,8 +116,8 @@ static void limit(struct doctor *d)
 }
 
 /*
- * Warn of replicas that lack a synchronous journal. If no replica has one, assume that this is
- * intended, and do not warn.
+ * Warn of replicas that lack a synchronous journal. If no replica has one, that may be
+ * intended, and is only a note.
  */
 static void check_journals(struct doctor *d)
 {
@@ -123,9 +125,12 @@ static void check_journals(struct doctor *d)
 
 	for_each_replica(i, d->answered)
 		durable |= (u64)pbft_reports_flag(d->s, i, PBFT_RPF_DURABLE) << i;
+	if (!durable)
+		finding(d, NOTE, "journal", WHOLE_CLUSTER,
+			"No replica has a journal in mode sync, so one power cut can lose acknowledged writes, or stall the cluster for good.\nRestart one after the other with --journal, and without --journal-mode async.");
 	for_each_replica(i, durable ? d->answered & ~durable : 0)
 		finding(d, WARNING, "journal", i,
-			"Replica %u has no journal in mode sync, as others have: a crash loses its votes.\nStart it with --journal.",
+			"Replica %u has no journal in mode sync, as others have: a crash loses its votes.\nRestart it with --journal, and without --journal-mode async.",
 			i);
 }
 
