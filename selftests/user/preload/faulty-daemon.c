@@ -5,6 +5,7 @@
  *	forge		a lookup of the value "genuine" returns "swindle"; the database is intact
  *	lose:PORT	every fifth datagram to this UDP port is lost
  *	no-tcp		outgoing TCP connections fail
+ *	rmem-max:BYTES	socket buffers are limited as by net.core.rmem_max without CAP_NET_ADMIN
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -51,6 +52,16 @@ int sendmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags)
 			REAL(sendmmsg)(fd, &messages[i], 1, flags);
 	}
 	return count;
+}
+
+int setsockopt(int fd, int level, int name, const void *value, socklen_t len)
+{
+	const int limit = atoi(fault("rmem-max:") ?: "0");
+
+	if (!limit || level != SOL_SOCKET || (name != SO_RCVBUF && name != SO_RCVBUFFORCE) ||
+	    *(const int *)value <= limit)
+		return REAL(setsockopt)(fd, level, name, value, len);
+	return REAL(setsockopt)(fd, level, name, &limit, sizeof(limit));
 }
 
 int connect(int fd, const struct sockaddr *to, socklen_t len)
