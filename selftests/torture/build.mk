@@ -12,7 +12,7 @@ stale-pbftd-src = selftests/torture/stale-pbftd.c $(pbftd-src)
 stale-pbftd-lib = $(pbftd-lib) -Wl,--wrap=pbft_op_get
 
 torture-progs := pbftd pbftctl pbft-redis pbft-service check-history evil-replica byzantine-pbftd \
-	stale-pbftd torture-inject.so torture-service.so
+	stale-pbftd torture-inject.so torture-service.so pbft-kv fake-hosts.so
 
 .PHONY: torture torture-programs torture-kernel
 torture-programs: $(addprefix $(B)/bin/,$(torture-progs)) $(B)/lib/libpbft.so.0

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * For LD_PRELOAD: injects faults into an unmodified pbftd. The test controls the faults while the
- * daemon runs, through a shared mapping of the file that TORTURE_CONTROL names.
+ * For LD_PRELOAD: injects faults into an unmodified pbftd or pbft-kv. The test controls the faults
+ * while it runs, through a shared mapping of the file that TORTURE_CONTROL names.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -25,6 +25,8 @@
 
 #define HOSTS		32	/* size of loss[], indexed by the x of 127.0.0.x */
 #define CLIENT_HOST	1
+#define TYPE_OFFSET	5	/* of the message type in a datagram */
+#define TYPE_REQUEST	1
 #define TOKEN		"value-"
 #define TOKEN_LEN	16
 
@@ -40,7 +42,14 @@ struct control {
 	int64_t alloc_rate;
 	int64_t stale_rate;
 	int64_t injected;	/* counts disk errors, failed allocations and stale values */
+	int64_t cut;		/* for a client: enum cut */
 	int64_t loss[HOSTS];
+};
+
+enum cut {
+	CONNECTED,
+	CUT_AFTER_REQUEST,	/* change to CUT as soon as the client has sent a REQUEST */
+	CUT,			/* all datagrams are lost */
 };
 
 static struct control none;
@@ -216,7 +225,7 @@ int recvmmsg(int fd, struct mmsghdr *msg, unsigned int room, int flags, struct t
 	int count = REAL(recvmmsg)(fd, msg, room, flags, timeout);
 
 	for (int i = 0; i < count; i++)
-		if (chance(control->loss[host_of(msg[i].msg_hdr.msg_name)]))
+		if (control->cut == CUT || chance(control->loss[host_of(msg[i].msg_hdr.msg_name)]))
 			msg[i].msg_len = 0;
 	return count;
 }
@@ -224,6 +233,11 @@ int recvmmsg(int fd, struct mmsghdr *msg, unsigned int room, int flags, struct t
 /* Simulate the loss of replies on the sending side, because clients run without this library. */
 int sendmmsg(int fd, struct mmsghdr *msg, unsigned int count, int flags)
 {
+	if (control->cut == CUT)
+		return count;
+	for (unsigned int i = 0; control->cut == CUT_AFTER_REQUEST && i < count; i++)
+		if (((const uint8_t *)msg[i].msg_hdr.msg_iov->iov_base)[TYPE_OFFSET] == TYPE_REQUEST)
+			control->cut = CUT;
 	if (!control->loss[CLIENT_HOST])
 		return REAL(sendmmsg)(fd, msg, count, flags);
 	for (unsigned int i = 0; i < count; i++) {

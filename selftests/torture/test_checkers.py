@@ -15,7 +15,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "userspace/python"))
 
 import pbft                                         # noqa: E402
-from torturelib import checkers, plan, revisions    # noqa: E402
+from torturelib import checkers, expiry, plan, revisions  # noqa: E402
 from torturelib.common import Failure               # noqa: E402
 from torturelib.injector import ALWAYS              # noqa: E402
 from torturelib.run import Run                      # noqa: E402
@@ -133,6 +133,32 @@ def test_revisions():
         fails(f"{name} fails the check of revisions", text, log.check)
 
 
+def test_executed_once():
+    checkers.check_executed_once({b"a": 1, b"b": 1}, {b"a"})
+    fails("a put that has executed twice fails", "2 times", checkers.check_executed_once,
+          {b"a": 2}, set())
+    fails("a lost job fails", "lost", checkers.check_executed_once, {}, {b"a"})
+
+
+def lease_lives(seconds, pause=0.0, restarts=0):
+    """Serve for so long, ten times a second, with one pause after the first second."""
+    lateness = expiry.Lateness(timeout=1)
+    lateness.restarted(restarts)
+    for i in range(round(seconds * 10) + 1):
+        lateness.served(100 + i / 10 + pause * (i > 10), lossy=False)
+        lateness.exists(1)
+
+
+def test_lateness():
+    lease_lives(2.9)
+    lease_lives(3.9, restarts=4)
+    lease_lives(16, pause=4)
+    fails("a late expiry fails", "not expired", lease_lives, 3.2)
+    fails("a restart excuses only a quarter of a second", "not expired", lease_lives, 4.2, 0, 4)
+    fails("a short pause excuses no grace period", "not expired", lease_lives, 4, 0.5)
+    fails("the grace period after an outage ends", "not expired", lease_lives, 18, 4)
+
+
 def test_agreed_time():
     checkers.check_agreed_time(time.time_ns(), 60)
     fails("an agreed time far ahead fails", "ahead", checkers.check_agreed_time,
@@ -150,8 +176,8 @@ def test_plans():
 
 
 top = os.getcwd()
-for test in (test_plans, test_ledger, test_revisions, test_agreed_time, test_wrong_results,
-             test_recovery):
+for test in (test_plans, test_ledger, test_revisions, test_executed_once, test_lateness,
+             test_agreed_time, test_wrong_results, test_recovery):
     test()
 print(f"1..{len(results)}", flush=True)
 # Exit at once, because workload threads still wait for killed clusters.

@@ -1,22 +1,27 @@
 # SPDX-License-Identifier: GPL-2.0
 """What operators do to a cluster. Each action of plan.ACTIONS is the function of that name."""
+import contextlib
 import random
 import shutil
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Optional
 
+from . import injector
 from .cluster import CONF, FULL_SIZES, Members, output_of
-from .common import PROGRAMS
+from .common import PROGRAMS, Failure
+from .jobs import Jobs
 from .machine import Machine
-from .maintenance import hand_over, snapshot  # noqa: F401
+from .maintenance import EXIT_TIMEOUT, hand_over, rolling_restart, snapshot  # noqa: F401
 from .monitor import Monitor
+from .plan import INIT
 
 # Given the current members, returns the arguments for "pbftctl change", or None if no change is
 # needed any more.
 Steps = Callable[[Members], Optional[list[str]]]
 LOSSY_SECONDS = 30
+ID_LEASE_SECONDS = 30   # for how long the replicas reserve a client id for one machine
 
 
 def change(monitor: Monitor, steps_for: Steps) -> None:
@@ -37,6 +42,45 @@ def change(monitor: Monitor, steps_for: Steps) -> None:
 
     monitor.wait("a change of the cluster", attempt, 0.2)
     monitor.members()
+
+
+def add_client(monitor: Monitor, number: int, key: str) -> None:
+    output_of("genkey", key)
+    public = output_of("pubkey", key).strip()
+    steps = ["client", str(number), public]
+    change(monitor, lambda _: None if public in Path(CONF).read_text() else steps)
+
+
+def _replace(monitor: Monitor, old: Machine) -> None:
+    """Replace the voter by a new machine as setup.rst says, and switch the old one off."""
+    cluster = monitor.cluster
+    new = cluster.new_machine(like=old)
+    monitor.log(f"{new} is invited to replace {old}")
+
+    def invited() -> bool:
+        status, text = monitor.run_pbftctl("invite", new.address, "--replace", old.address)
+        monitor.log(text)
+        if status not in (0, EXIT_TIMEOUT):
+            raise Failure(text)
+        return not status
+
+    monitor.wait(f"the invitation of {new}", invited)
+    new.join(cluster.bundle(new))
+    new.start()
+    monitor.wait(f"{new} to become a voter", lambda: new in monitor.members().voters, 0.3)
+    old.retired = True
+    old.kill()
+    old.wipe(database=False, journal=True)
+    monitor.log(f"{new} has replaced {old}")
+
+
+def invite(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    """Replace the impaired voter, or else one or all of the voters, one after the other."""
+    voters = monitor.members().voters
+    faulty = [machine for machine in voters if machine in impaired]
+    for old in faulty or rng.sample(voters, rng.choice((1, 1, len(voters)))):
+        _replace(monitor, old)
+        monitor.settle()
 
 
 def add_standby(monitor: Monitor, replace_after: str) -> None:
@@ -82,7 +126,9 @@ def membership(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> 
         ids = [i for i, voter in enumerate(members.voters) if voter in impaired] or [position]
         return ["replace", str(ids[0]), str(count)] if has_standby(members) else ["rekey"]
 
-    if kind == "replace":
+    if kind in ("replace", "grow") and INIT in monitor.cluster.plan:
+        invite(monitor, rng, impaired)
+    elif kind == "replace":
         change(monitor, replace)
     elif kind == "grow" and not impaired:
         change(monitor, lambda members: ["add", str(count)] if members.standbys else None)
@@ -93,14 +139,8 @@ def membership(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> 
                               "Mac=hmac(sha256)", "InlineMax=100"))
         change(monitor, lambda _: ["set", setting])
     elif kind == "client":
-        number = str(rng.randrange(1000, 10**6))
-        output_of("genkey", f"keys/{number}.key")
-        public = output_of("pubkey", f"keys/{number}.key").strip()
-
-        def registered() -> bool:
-            return public in Path(CONF).read_text()
-
-        change(monitor, lambda _: None if registered() else ["client", number, public])
+        number = rng.randrange(1000, 10**6)
+        add_client(monitor, number, f"keys/{number}.key")
     else:
         change(monitor, lambda _: ["rekey"])
 
@@ -122,7 +162,7 @@ def local_options(monitor: Monitor, rng: random.Random, impaired: set[Machine]) 
         cluster.map_size = rng.choice([size for size in FULL_SIZES if size != cluster.map_size])
     for machine in rng.sample(cluster.machines, len(cluster.machines)):
         cluster.choose_options(machine, rng)
-        if machine in impaired:
+        if machine in impaired or machine.retired:
             continue
         _stop(monitor, machine, rng)
         if rng.random() < 0.5:
@@ -166,6 +206,44 @@ def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     database, journal = rng.choice(((True, True), (True, True), (True, False), (False, True)))
     monitor.log(f"{victim} loses" + " database" * database + " journal" * journal)
     victim.kill()
-    victim.wipe(database, journal)
-    shutil.copy(CONF, victim.conf)
+    if database and journal and INIT in monitor.cluster.plan:
+        # A machine that has lost its disk joins again, which works only in the first epoch.
+        if monitor.cluster.members.epoch > 1:
+            _replace(monitor, victim)
+            return
+        victim.join(monitor.cluster.bundle(victim))
+    else:
+        victim.wipe(database, journal)
+        shutil.copy(CONF, victim.conf)
     victim.start()
+
+
+def cut_off(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    """Cut a job off after its request, until others have taken its id and the replicas have
+    forgotten that. The job may then fail, but its put must not execute again."""
+    jobs = next(workload for workload in monitor.workloads if isinstance(workload, Jobs))
+
+    @contextlib.contextmanager
+    def no_other_jobs() -> Iterator[None]:
+        monitor.wait("a job to end", lambda: jobs.running.acquire(timeout=0.5))
+        jobs.suspended = True
+        yield
+        jobs.suspended = False
+        jobs.running.release()
+
+    with no_other_jobs():
+        network = injector.create(Path(f"cut-{rng.getrandbits(32)}.inject"))
+        network.cut = injector.CUT_AFTER_REQUEST
+        key, process = jobs.launch(3600, network)
+        monitor.wait(f"the request of {key}", lambda: network.cut == injector.CUT)
+    monitor.log(f"{key} is cut off")
+    monitor.sleep(ID_LEASE_SECONDS + 1)
+    monitor.progress(2)
+    with no_other_jobs():
+        if rng.random() < 0.7:
+            rolling_restart(monitor, rng, impaired)
+        else:
+            change(monitor, lambda _: ["rekey"])
+        network.cut = 0
+        monitor.wait(f"{key} to end", lambda: process.poll() is not None)
+    monitor.log(f"{key} is connected again: {process.communicate()[1].strip() or 'done'}")

@@ -62,6 +62,15 @@ class Ledger:
             raise Failure(f"{key} has a value that no client has written")
 
 
+def check_executed_once(versions: dict[bytes, int], acknowledged: set[bytes]) -> None:
+    """Check keys that one put each has written, given the versions that mvcc stores for them."""
+    for key, version in versions.items():
+        if version > 1:
+            raise Failure(f"the put of {key.decode()} has executed {version} times")
+    for key in acknowledged.difference(versions):
+        raise Failure(f"{key.decode()} was acknowledged, and is lost")
+
+
 class Digests:
     """Checks that all correct replicas send the same digest for each checkpoint.
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 """The three ways to reach a cluster, behind one interface: libpbft, open clients and Redis."""
+import contextlib
 import ctypes
 import io
 import os
@@ -8,6 +9,8 @@ import socket
 import struct
 import subprocess
 import time
+from collections.abc import Iterator
+from pathlib import Path
 from typing import Optional, Protocol
 
 import pbft
@@ -37,38 +40,58 @@ def private_conf(name: str) -> str:
     return str(shutil.copy(CONF, f"{name}.conf"))
 
 
+@contextlib.contextmanager
+def another_machine(name: str) -> Iterator[None]:
+    """A client that is opened meanwhile sees another /dev/null, and so is on another machine."""
+    Path(f"{name}.null").touch()
+    subprocess.run(["mount", "--bind", f"{name}.null", "/dev/null"], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", "-l", "/dev/null"], check=True)
+
+
 class RegisteredClient:
     """The Python client. With logged, a put is acknowledged as soon as its order is final."""
 
-    def __init__(self, number: int, key: int, logged: bool) -> None:
+    def __init__(self, number: int, key: int, logged: bool, remote: bool = False) -> None:
         # Load the built library, so that the package finds it by soname.
         ctypes.CDLL(str(LIBRARY))
-        self.pbft = pbft.Client(private_conf(f"client-{number}"), f"keys/client-{key}.key",
-                                timeout=TIMEOUT)
-        self._logged = logged
+        self._files = private_conf(f"client-{number}"), f"keys/client-{key}.key"
+        self._logged, self._remote = logged, remote
+        with another_machine(f"client-{number}") if remote else contextlib.nullcontext():
+            self.pbft = pbft.Client(*self._files, timeout=TIMEOUT)
+
+    @contextlib.contextmanager
+    def _answered(self) -> Iterator[None]:
+        try:
+            yield
+        except pbft.Timeout as error:
+            raise Unknown(error) from None
+        except pbft.Replaced as error:
+            # Replicas that have all just started may give the id to another machine.
+            if not self._remote:
+                raise
+            self.pbft, self._remote = pbft.Client(*self._files, timeout=TIMEOUT), False
+            raise Unknown(error) from None
 
     def put(self, key: str, value: bytes) -> None:
         try:
-            self.pbft.put(key, value, logged=self._logged)
-        except pbft.Timeout as error:
-            raise Unknown(error) from None
+            with self._answered():
+                self.pbft.put(key, value, logged=self._logged)
         except (pbft.Refused, pbft.UnexpectedAnswer) as error:
             # With an external service, pbftd refuses with a text instead of the store's error code.
             # The client reports that as UnexpectedAnswer.
             raise Refused(error) from None
 
     def get(self, key: str) -> Optional[bytes]:
-        try:
+        with self._answered():
             value: Optional[bytes] = self.pbft.get(key)
-        except pbft.Timeout as error:
-            raise Unknown(error) from None
         return value
 
     def delete(self, key: str) -> bool:
-        try:
+        with self._answered():
             return bool(self.pbft.delete(key))
-        except pbft.Timeout as error:
-            raise Unknown(error) from None
 
 
 def encode_string(data: bytes) -> bytes:

@@ -10,11 +10,15 @@ from typing import Any, NamedTuple, Optional
 from .common import HELPERS, PROGRAMS, Failure
 from .machine import Machine
 from .network import Network
-from .plan import Plan
+from .plan import INIT, Plan
 
 CONF = "cluster.conf"
 ADMIN_CLIENT = 100      # client id of pbftctl; the workloads use the following ids
+JOB_CLIENT = 107        # the client whose key short-lived processes share
+BUNDLES = Path("cluster")       # the directory of pbftctl init
 CLOCK_SKEW = 60
+# The timeouts for a VM, which may be emulated.
+SLOW = {"Timeout": "2s", "TimeoutMax": "20s", "StatusInterval": "400ms", "Heartbeat": "1s"}
 # Values of --map-size in KiB for a full store; 1024 is the minimum.
 FULL_SIZES = (1024, 1280, 1536)
 
@@ -47,7 +51,7 @@ class Cluster:
         rng = plan.random("cluster")
         voters = len(plan.weights)
         self.machines = [Machine(i, plan.random(f"machine {i}"))
-                         for i in range(voters + ("administrators" in plan))]
+                         for i in range(voters + ("administrators" in plan and INIT not in plan))]
         self.network = Network(self.machines)
         self.mixed = "old-release" in plan and old_release is not None
         if self.mixed and old_release:
@@ -57,18 +61,47 @@ class Cluster:
             for machine in rng.sample(self.machines, rng.randint(voters - 1, len(self.machines))):
                 machine.in_kernel = True
         self.map_size = rng.choice(FULL_SIZES[:2]) if "full-store" in plan else 64 << 10
+        if INIT in plan:
+            self._init(slow=kernel)
+        else:
+            for machine in self.machines:
+                self.choose_options(machine, rng)
+            self._configure(self.machines[:voters], rng, slow=kernel)
+        settings = json.loads(output_of("check", CONF, "--json"))
+        self.timeout: float = settings["timeout"] / 10**9
+        self.members = Members(1, settings["faults"], self.machines[:voters], [],
+                               dict(zip(self.machines, plan.weights)))
+
+    def _init(self, slow: bool) -> None:
+        """Set the cluster up as users do. All its clients share the key that init makes."""
+        output_of("init", *(machine.address for machine in self.machines),
+                  *(f"--set={key}={value}" for key, value in SLOW.items() if slow))
         for machine in self.machines:
-            self.choose_options(machine, rng)
-        self._configure(self.machines[:voters], rng, slow=kernel)
-        self.members = Members(1, json.loads(output_of("check", CONF, "--json"))["faults"],
-                               self.machines[:voters], [], dict(zip(self.machines, plan.weights)))
+            machine.join(self.bundle(machine))
+        shutil.copy(BUNDLES / CONF, CONF)
+        shutil.copy(BUNDLES / "admin.key", "admin.key")
+        Path("keys").mkdir()
+        for client in range(ADMIN_CLIENT, JOB_CLIENT):
+            shutil.copy(BUNDLES / "client.key", f"keys/client-{client}.key")
+
+    @staticmethod
+    def bundle(machine: Machine) -> Path:
+        return BUNDLES / f"{machine.address}.bundle"
+
+    def new_machine(self, like: Machine) -> Machine:
+        number = len(self.machines)
+        self.machines.append(Machine(number, self.plan.random(f"machine {number}")))
+        self.machines[-1].in_kernel = like.in_kernel
+        return self.machines[-1]
+
+    def starts(self) -> int:
+        return sum(machine.starts for machine in self.machines)
 
     def _configure(self, voters: list[Machine], rng: random.Random, slow: bool) -> None:
         plan = self.plan
-        settings = {"Window": 16, "CheckpointInterval": rng.choice((4, 8)),
-                    "Timeout": "2s" if slow else "300ms", "TimeoutMax": "20s" if slow else "5s",
-                    "StatusInterval": "400ms" if slow else "100ms",
-                    "Heartbeat": "1s" if slow else "200ms", "ClockSkew": f"{CLOCK_SKEW}s",
+        settings = {"Window": 16, "CheckpointInterval": rng.choice((4, 8)), "Timeout": "300ms",
+                    "TimeoutMax": "5s", "StatusInterval": "100ms", "Heartbeat": "200ms",
+                    **(SLOW if slow else {}), "ClockSkew": f"{CLOCK_SKEW}s",
                     "FaultModel": "crash" if "crash" in plan else "byzantine",
                     "Turn": rng.choice((1, 2)) if "turn" in plan else 0,
                     "ReadOnly": "yes" if "read-only" in plan else "no",
@@ -92,7 +125,7 @@ class Cluster:
         """Choose random options for the machine's next start. None may affect a result."""
         options = ["--map-size", f"{self.map_size}K"]
         for service in "redis", "mvcc":
-            if service in self.plan:
+            if service in self.plan and INIT not in self.plan:
                 options += ["--service", service]
         if "program" in self.plan:
             options += ["--service", str(HELPERS / "torture-service.so"),

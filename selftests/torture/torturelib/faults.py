@@ -69,7 +69,7 @@ class Faults:
         """Choose the machine for a fault, preferring a voter without one, and mark it impaired."""
         voters = self.cluster.members.voters
         candidates = ([m for m in voters if eligible(m) and m not in self.impaired]
-                      or [m for m in self.cluster.machines if eligible(m)])
+                      or [m for m in self.cluster.machines if eligible(m) and not m.retired])
         victim = self.rng.choice(candidates)
         self.impaired.add(victim)
         self.monitor.log(f"{victim}: {what}")
@@ -153,7 +153,8 @@ class Faults:
 
     def wrong_results(self) -> None:
         # Only one machine is ever Byzantine, because it may keep wrong results in its state.
-        known = [machine for machine in self.cluster.machines if machine.byzantine]
+        known = [machine for machine in self.cluster.machines
+                 if machine.byzantine and not machine.retired]
         victim = self._victim("returns wrong results", lambda m: not known or m in known)
         victim.byzantine = True
         mvcc = "mvcc" in self.cluster.plan

@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import shlex
 import shutil
 import signal
 import subprocess
@@ -35,6 +36,9 @@ class Machine:
         self.forger = ""            # a Byzantine build of pbftd to run from the next start on
         self.migrates = False       # pass --migrate (to state format 2) from the next start on
         self.paused = False
+        self.retired = False        # another machine has replaced it, so it never starts again
+        self.starts = 0
+        self._command: list[str] = []           # the arguments that pbftctl join has printed
         self._rng = rng
         self._process: Optional[subprocess.Popen[bytes]] = None
         self._started = 0.0
@@ -48,16 +52,35 @@ class Machine:
     def running(self) -> bool:
         return self._process is not None
 
+    def join(self, bundle: Path) -> None:
+        """Install the bundle in a directory of the machine's own, in place of all earlier files."""
+        home = Path(self.name)
+        shutil.rmtree(home, ignore_errors=True)
+        done = self._pbftctl("join", str(bundle), "--dir", self.name, "--name", self.name,
+                             *([] if self.in_kernel else ["--userspace"]))
+        if done.returncode:
+            raise Failure(f"{self} cannot join: {done.stderr.decode(errors='replace').strip()}")
+        self._command = shlex.split(done.stdout.decode())[1:]
+        self.conf, self.key, self.db, self.journal = (
+            Path(self._command[self._command.index(option) + 1])
+            for option in ("-c", "-k", "--db", "--journal"))
+
+    def _arguments(self, genesis: bool) -> list[str]:
+        return self._command or [*(["-i", self.name] if self.in_kernel else ["--userspace"]),
+                                 "-c", str(self.conf), "-k", str(self.key), "--db", str(self.db),
+                                 "--journal", str(self.journal), "--journal-size", "16M",
+                                 *(["--genesis"] if genesis else [])]
+
     def start(self, genesis: bool = False) -> None:
+        if self.retired:
+            return
+        self.starts += 1
         self.injector.seed = self._rng.getrandbits(63)
         self.spawn([str(HELPERS / self.forger if self.forger else self.programs / "pbftd"),
-                    *(["-i", self.name] if self.in_kernel else ["--userspace"]),
-                    "-c", str(self.conf), "-k", str(self.key), "--db", str(self.db),
-                    "--journal", str(self.journal), "--journal-size", "16M", *self.options,
-                    *(["--migrate"] if self.migrates else []),
-                    *(["--genesis"] if genesis else [])],
+                    *self._arguments(genesis), *self.options,
+                    *(["--migrate"] if self.migrates else [])],
                    LD_PRELOAD=str(HELPERS / "torture-inject.so"),
-                   TORTURE_CONTROL=f"{self.name}.inject")
+                   TORTURE_CONTROL=self.injector.path)
 
     def set_forger(self, program: str) -> None:
         """Restart with this Byzantine build of pbftd, or with the real one if program is empty."""

@@ -19,6 +19,16 @@ def _name(machine: Machine) -> str:
     return machine.name if machine.in_kernel else f"./{machine.db}"
 
 
+def _restart(monitor: Monitor, machine: Machine) -> None:
+    monitor.log(f"{machine} is restarted in good order")
+    machine.terminate()
+    monitor.wait(f"{machine} to exit after SIGTERM", machine.has_exited)
+    if machine.in_kernel:
+        monitor.run_pbftctl("down", machine.name)
+    machine.kill()
+    machine.start()
+
+
 def hand_over(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     """Make each voter in turn give up its role as primary, or restart it cleanly.
 
@@ -31,14 +41,21 @@ def hand_over(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> N
             _, text = monitor.run_pbftctl("step-down", _name(machine))
             monitor.log(f"{machine} steps down: {text}")
         else:
-            monitor.log(f"{machine} is restarted in good order")
-            machine.terminate()
-            monitor.wait(f"{machine} to exit after SIGTERM", machine.has_exited)
-            if machine.in_kernel:
-                monitor.run_pbftctl("down", machine.name)
-            machine.kill()
-            machine.start()
+            _restart(monitor, machine)
         monitor.progress(3)
+
+
+def rolling_restart(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    """Restart each voter as setup.rst says, and continue as soon as it has caught up."""
+    for machine in monitor.members().voters:
+        if machine in impaired:
+            continue
+        _restart(monitor, machine)
+        # A faulty voter may keep this one from catching up, or the cluster may replace it.
+        monitor.run_pbftctl("wait", _name(machine), "--active", "--voting", "--synced",
+                            "--timeout", "10")
+        if impaired:
+            monitor.progress(3)
 
 
 def _check_restore(snapshot_id: str) -> None:

@@ -66,7 +66,8 @@ class Monitor:
         for workload in self.workloads:
             workload.goal = workload.answered + operations
         for workload in self.workloads:
-            self.wait(f"answers to {workload.name}", lambda: workload.answered >= workload.goal)
+            self.wait(f"answers to {workload.name}",
+                      lambda: workload.suspended or workload.answered >= workload.goal)
 
     def run_pbftctl(self, *arguments: str) -> tuple[int, str]:
         """Run pbftctl while checking the cluster. Return its status, and its output or error."""

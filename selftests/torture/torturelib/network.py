@@ -70,6 +70,10 @@ class Network:
             self._loss[link] = max(share, self._loss.get(link, 0))
         self._apply()
 
+    def is_lossy(self) -> bool:
+        """Are packets lost at random, apart from partitions?"""
+        return any(share < 1 for share in list(self._loss.values()))
+
     def end_random_loss(self) -> bool:
         """End all packet loss except for partitions. Return whether there was any."""
         before = len(self._loss)

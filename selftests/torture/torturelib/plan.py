@@ -20,13 +20,19 @@ FAULTS = {
     "allocation": 2, "blackout": 2, "wrong-results": 3,
 }
 ACTIONS = {"local-options": 3, "membership": 3, "wipe": 2, "hand-over": 2, "snapshot": 2,
-           "migration": 3}
+           "migration": 3, "rolling-restart": 2, "cut-off": 2, "invite": 1}
 # With this feature, a replica that violates the protocol replaces one machine until the first
 # episode begins.
 EVIL = "evil-replica"
-FEATURES = (*SERVICES, *MODELS, *OPTIONS, *FAULTS, *ACTIONS, EVIL)
+# With this feature, the cluster is the one that users get: it comes from pbftctl init and join,
+# with their defaults, and invite replaces its machines. All even seeds have it.
+INIT = "init"
+DEFAULTS = {"mvcc", "byzantine", "read-only", "encrypt", "state-format-2", "administrators",
+            "shared-key"}
+FEATURES = (INIT, *SERVICES, *MODELS, *OPTIONS, *FAULTS, *ACTIONS, EVIL)
 
-REQUIRES = {"replace-after": "administrators", "membership": "administrators"}
+REQUIRES = {"replace-after": "administrators", "membership": "administrators", "cut-off": INIT,
+            "invite": INIT}
 CONFLICTS = (
     SERVICES, MODELS,
     ("crash", "wrong-results"), ("crash", EVIL),
@@ -37,6 +43,8 @@ CONFLICTS = (
     ("old-release", "mvcc"), ("old-release", "encrypt"),
     ("state-format-2", "old-release"), ("state-format-2", "migration"),
     ("old-release", "shared-key"),      # that release has no sub-clients
+    *((INIT, name) for name in ("weights", "turn", "open-clients", "replace-after", "full-store",
+                                "tentative")),
 )
 EPISODES = 3
 
@@ -74,6 +82,8 @@ class Plan:
 def compatible(features: Iterable[str]) -> bool:
     chosen = set(features)
     chosen |= {REQUIRES[name] for name in chosen if name in REQUIRES}
+    if INIT in chosen:
+        chosen |= DEFAULTS
     for group in CONFLICTS:
         allowed = 1 if group in (SERVICES, MODELS) else len(group) - 1
         if len(chosen.intersection(group)) > allowed:
@@ -90,8 +100,8 @@ def uncovered_pairs(runs: Iterable[Iterable[str]], skipped: Iterable[str] = ()
     return sorted(pairs - covered), len(pairs)
 
 
-def _features(rng: random.Random) -> set[str]:
-    features = {rng.choice(SERVICES), rng.choices(MODELS, (7, 3))[0]}
+def _features(rng: random.Random, init: bool) -> set[str]:
+    features = {INIT, *DEFAULTS} if init else {rng.choice(SERVICES), rng.choices(MODELS, (7, 3))[0]}
     optional = [*OPTIONS.items(), (EVIL, 0.35)]
     for name, probability in rng.sample(optional, len(optional)):
         if rng.random() < probability and compatible([*features, name]):
@@ -118,7 +128,7 @@ def _episode(rng: random.Random, features: set[str]) -> Episode:
 
 def make(seed: int) -> Plan:
     rng = random.Random(seed)
-    features = _features(rng)
+    features = _features(rng, init=seed % 2 == 0)
     # In each of these lists of weights, no replica weighs more than Faults, so any one may fail.
     layouts: list[tuple[int, ...]]
     if "crash" in features:
@@ -127,5 +137,10 @@ def make(seed: int) -> Plan:
     else:
         layouts = [(3, 3, 2, 2), (2, 2, 1, 1, 1)] if "weights" in features else [(1,) * 4]
     layout = rng.choice(layouts)
-    return Plan(seed, frozenset(features), tuple(rng.sample(layout, len(layout))),
-                tuple(_episode(rng, features) for _ in range(EPISODES)))
+    weights = tuple(rng.sample(layout, len(layout)))
+    episodes = [_episode(rng, features) for _ in range(EPISODES)]
+    if INIT in features:
+        # Replace a machine in any case, under faults that the cluster tolerates.
+        faults = rng.choice(((), (), ("kill",), ("pause",)))
+        episodes.insert(rng.randint(0, EPISODES), Episode(faults, "invite", rng.getrandbits(32)))
+    return Plan(seed, frozenset(features), weights, tuple(episodes))

@@ -6,11 +6,13 @@ from typing import Optional
 
 from . import actions, coordination, faults, workloads
 from .checkers import History
-from .cluster import ADMIN_CLIENT, Cluster
+from .cluster import ADMIN_CLIENT, JOB_CLIENT, Cluster
 from .common import HELPERS, Failure
+from .expiry import Expiry
+from .jobs import Jobs
 from .monitor import Monitor
 from .pipeline import Pipeline
-from .plan import EVIL, Plan
+from .plan import EVIL, INIT, Plan
 
 
 class Run:
@@ -38,11 +40,15 @@ class Run:
             machine.spawn([str(HELPERS / "evil-replica"), "-c", str(machine.conf),
                            "-k", str(machine.key), "-s", str(number), "-S", str(self.plan.seed),
                            "-t", ",".join(traits)])
-        if "administrators" in self.plan:
+        if INIT in self.plan:
+            actions.add_client(monitor, JOB_CLIENT, f"keys/client-{JOB_CLIENT}.key")
+        elif "administrators" in self.plan:
             actions.add_standby(monitor, self._replace_after)
         monitor.workloads = workloads.create(self.plan, self.history)
         if "mvcc" in self.plan:
-            monitor.workloads += coordination.create(self.plan)
+            monitor.workloads += [*coordination.create(self.plan), Expiry(cluster, monitor.log)]
+        if INIT in self.plan:
+            monitor.workloads.append(Jobs(self.plan))
         if "packing" in self.plan:
             monitor.workloads.append(Pipeline(ADMIN_CLIENT + 5, self.plan))
         for workload in monitor.workloads:

@@ -40,13 +40,13 @@ def namespaces_available() -> bool:
 def _archive() -> bytes:
     data = io.BytesIO()
     with tarfile.open(fileobj=data, mode="w") as tar:
-        tar.add(".", filter=lambda file: None if file.name.endswith(".journal") else file)
+        tar.add(".", filter=lambda file: None if file.name.endswith("journal") else file)
     return gzip.compress(data.getvalue(), 1)
 
 
 def serve(seed: int, directory: Path, old: Optional[Path], kernel: bool, patience: float) -> None:
     """Run a seed inside its sandbox, on a tmpfs so that a busy disk cannot slow its flushes."""
-    subprocess.run(["mount", "-t", "tmpfs", "torture", directory], check=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=80%", "torture", directory], check=True)
     os.chdir(directory)
     failure, features = "", set()
     try:
@@ -99,7 +99,7 @@ def in_vm(seed: int, options: list[str]) -> Result:
     package = Path(pbft.client.__file__).parent
     files = [f"{LIBRARY}:/usr/lib/{LIBRARY.name}", *_python_files()]
     return _result_of([
-        "env", f"VM_BUILD={BUILD}", str(TOP / "scripts/vm/vm"), "run", "--mem=1536",
+        "env", f"VM_BUILD={BUILD}", str(TOP / "scripts/vm/vm"), "run", "--mem=2560",
         "--timeout=3600", *(f"--file={file}" for file in files),
         f"--dir={package}:/{package.relative_to(TOP)}", "--",
         "sh", "-ec", 'load-pbft; mkdir /tmp/seed; B=/usr exec "$@"', "sh",

@@ -30,6 +30,7 @@ class Workload(threading.Thread):
         self.answered = 0
         self.refused = 0
         self.goal = 0
+        self.suspended = False      # the test holds it up, so no answers are expected
         self.interval = PAUSE
         self.last_error = ""
         self.failure: Optional[Exception] = None
@@ -154,14 +155,16 @@ class Records(Workload):
 
 def create(plan: Plan, history: History) -> list[Workload]:
     def registered(number: int) -> Client:
-        # With the feature shared-key, these clients use the same key as pbftctl.
+        # With the feature shared-key, these clients use the same key as pbftctl, and some of them
+        # are on other machines.
         key = ADMIN_CLIENT + (0 if "shared-key" in plan else number)
         if "redis" in plan:
             return RedisClient(ADMIN_CLIENT + number, key)
         # Use logged puts, which are acknowledged before they execute, only with the service kv. For
         # other services pbftd cannot guarantee space in so small a store.
         logged = number > 1 and "kv" in plan and plan.random(f"logged {number}").random() < 0.5
-        return RegisteredClient(ADMIN_CLIENT + number, key, logged)
+        return RegisteredClient(ADMIN_CLIENT + number, key, logged,
+                                remote=number > 1 and "shared-key" in plan)
 
     workloads: list[Workload] = [
         Registers(f"registers-{i}", registered(i), plan, history, "key") for i in (1, 2)]
