@@ -266,6 +266,21 @@ static inline bool client_waits(const struct pbft_client *c)
 	return c->oldest != c->next_t || c->reading || c->parts;
 }
 
+/* Return the replicas that have accepted the client's HELLO. */
+static inline u64 client_accepted_by(const struct pbft_client *c)
+{
+	return pbft_all_voters(&c->voters) & ~c->hello_wait;
+}
+
+/*
+ * May the client switch to another id? Not while a request is in flight. That request may have
+ * executed, and would execute again if it were resent under another id.
+ */
+static inline bool client_may_move(const struct pbft_client *c)
+{
+	return c->sub.enabled && c->oldest > c->last_sent_t;
+}
+
 static inline bool has_free_slot(const struct pbft_client *c)
 {
 	return c->next_t < c->oldest + PBFT_CLIENT_WINDOW;
@@ -356,7 +371,7 @@ void pbft_subclient_end(struct pbft_client *c);
  * Return false if sub-clients are disabled, or if an operation has been sent and has no result yet.
  */
 bool pbft_subclient_move(struct pbft_client *c, u64 now);
-/* Find out why no quorum has accepted our sub-client id. Called on each repeat of the HELLO. */
+/* Find out why no quorum has accepted our id. Called on each repeat of the HELLO. */
 void pbft_subclient_unanswered(struct pbft_client *c, u64 now);
 void pbft_subclient_probe_answered(struct pbft_client *c, u32 replica, u64 now);
 void pbft_subclient_renew(struct pbft_client *c, u64 now);

@@ -145,11 +145,7 @@ int pbft_subclient_begin(struct pbft_client *c)
 
 bool pbft_subclient_move(struct pbft_client *c, u64 now)
 {
-	/*
-	 * Do not switch to another id while a request is in flight. That request may have executed,
-	 * and would execute again if it were resent under another id.
-	 */
-	if (!c->sub.enabled || c->oldest <= c->last_sent_t)
+	if (!client_may_move(c))
 		return false;
 	if (c->begun) {
 		c->sub.tried = !c->sub.index;
@@ -193,8 +189,8 @@ void pbft_subclient_probe_answered(struct pbft_client *c, u32 replica, u64 now)
 
 void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 {
-	const u64 old = c->transport->old_replicas;
-	const u64 confirmed = pbft_all_voters(&c->voters) & ~c->hello_wait;
+	const u64 old = c->sub.unconfirmed ? c->transport->old_replicas : 0;
+	const u64 confirmed = client_accepted_by(c);
 	const bool overdue = now - c->held_since > c->cluster->cfg.t_base;
 
 	if (pbft_has_honest(&c->voters, old) ||
@@ -203,11 +199,11 @@ void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 	} else if (overdue && c->replaced &&
 		   pbft_is_quorum(&c->voters, confirmed | c->replaced)) {
 		/*
-		 * Some replicas have granted our sub-client id to us, and others have granted it to
-		 * another machine with the same key, so try the next id.
+		 * Some replicas have granted our id to us, and others have granted it to another
+		 * machine with the same key or know a newer session, so try the next id.
 		 */
 		pbft_subclient_move(c, now);
-	} else {
+	} else if (c->sub.unconfirmed) {
 		pbft_client_probe(c, c->hello_wait);
 	}
 }

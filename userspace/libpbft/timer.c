@@ -254,9 +254,9 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 void pbft_client_hello_acked(struct pbft_client *c, u32 replica, u64 now)
 {
 	c->hello_wait &= ~(1ull << replica);
-	if (pbft_is_quorum(&c->voters, pbft_all_voters(&c->voters) & ~c->hello_wait))
+	if (pbft_is_quorum(&c->voters, client_accepted_by(c)))
 		c->sub.unconfirmed = false;
-	if (!c->newest && pbft_has_survivor(&c->voters, pbft_all_voters(&c->voters) & ~c->hello_wait)) {
+	if (!c->newest && pbft_has_survivor(&c->voters, client_accepted_by(c))) {
 		c->newest = c->hello_session;
 		c->newest_at = now;
 	}
@@ -306,7 +306,7 @@ static void repeat_hello(struct pbft_client *c, u64 now)
 		if (!c->transport->rx_drained)
 			return;
 		pbft_client_resend_hello(c, c->hello_wait);
-		if (c->sub.unconfirmed)
+		if (!pbft_is_quorum(&c->voters, client_accepted_by(c)))
 			pbft_subclient_unanswered(c, now);
 		query_health_while_held(c, now);
 		return;
@@ -379,25 +379,34 @@ void pbft_client_hold(struct pbft_client *c, u64 now)
 }
 
 /*
- * Return the time until which requests are held back while we wait for HELLO-ACKs. Once f + 1
- * replicas have accepted the HELLO, wait only briefly, because the others may be down. Before that,
- * wait without a limit: no request could complete anyway, and the replicas may yet refuse the
- * session, after which only requests that were never sent can go on in another one.
+ * Have enough replicas accepted the HELLO? Until then the others may yet refuse the session, after
+ * which only requests that were never sent can go on in another one. So wait for as many as a
+ * request needs to complete anyway: f + 1, or a quorum with ReadOnly.
  *
- * Processes that share a key each use their own sub-client id. Send no request until a quorum has
- * accepted our id, because replicas of earlier releases drop requests from sub-clients.
+ * Wait for a quorum in two more cases. Replicas of earlier releases drop requests from sub-clients.
+ * And if a replica has refused the HELLO, the client may do better with another id.
+ */
+static bool is_accepted(const struct pbft_client *c)
+{
+	if (c->cluster->cfg.read_only || c->sub.unconfirmed || (c->replaced && client_may_move(c)))
+		return pbft_is_quorum(&c->voters, client_accepted_by(c));
+	return c->newest;
+}
+
+/*
+ * Return the time until which requests are held back while we wait for HELLO-ACKs. Once enough
+ * replicas have accepted the HELLO, wait only briefly, because the others may be down.
  */
 u64 pbft_client_held_until(const struct pbft_client *c)
 {
-	return c->newest && !c->sub.unconfirmed ? c->newest_at + c->cluster->cfg.t_base / 10 :
-						  U64_MAX;
+	return is_accepted(c) ? c->newest_at + c->cluster->cfg.t_base / 10 : U64_MAX;
 }
 
 static bool still_held(struct pbft_client *c, u64 now)
 {
 	bool primary = !(c->hello_wait >> c->view % c->n & 1);
 
-	if (c->held && !c->sub.unconfirmed &&
+	if (c->held && is_accepted(c) &&
 	    ((primary && !pbft_has_survivor(&c->voters, c->hello_wait)) ||
 	     now >= pbft_client_held_until(c)))
 		c->held = false;

@@ -179,6 +179,7 @@ static void test_disagree(void)
 	finish();
 
 	start(true);
+	fake_serve(&fk);	/* all replicas accept the HELLO */
 	fk.r[2].way = FAKE_SILENT;
 	fk.r[3].way = FAKE_SILENT;
 	pbft_client_read(client, "k", 1, 0, op_done, &op);

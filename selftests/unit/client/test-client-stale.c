@@ -302,6 +302,36 @@ static void test_named(void)
 	}
 }
 
+static u32 requests(void)
+{
+	return fk.r[0].requests + fk.r[1].requests + fk.r[2].requests + fk.r[3].requests;
+}
+
+/* Run until replica 3 has received 20 more HELLOs, which takes longer than a brief wait. */
+static void await_hellos(void)
+{
+	for (u32 hellos = fk.r[3].hellos; fk.r[3].hellos < hellos + 20 && !requests();)
+		turn();
+}
+
+/* Two replicas have missed the newer session of an earlier job, and the other two are slow. */
+static void test_slow_refusals(void)
+{
+	start();
+	fk.cluster.cfg.read_only = true;
+	fk.r[2].way = FAKE_SILENT;
+	fk.r[3].way = FAKE_SILENT;
+	begin("a");
+	await_hellos();
+	ok(!requests(), "with ReadOnly, no request is sent before a quorum has accepted the session");
+	fk.session = fk.r[3].hello_session + 3600 * SEC;
+	fk.refuse_older = true;
+	fk.r[2].way = 0;
+	fk.r[3].way = 0;
+	ok(done() && !op.err, "the operation succeeds although the session is then refused");
+	finish();
+}
+
 /* Start a client, and let it send the operation "a", which gets no reply. */
 static void send_unanswered(void)
 {
@@ -379,6 +409,7 @@ int main(void)
 	test_old_refusals();
 	test_ahead();
 	test_named();
+	test_slow_refusals();
 	test_begun();
 	test_close();
 	test_idle();
