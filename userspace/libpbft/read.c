@@ -32,6 +32,11 @@
  * twice the usual round-trip time plus QUORUM_SLACK.
  */
 #define QUORUM_SLACK	NSEC_PER_MSEC
+/*
+ * Once a quorum agrees on a digest, the client waits for the full result for twice as long as that
+ * took, but at least this long. The replica that is to send it may have stopped.
+ */
+#define BODY_WAIT	(30 * NSEC_PER_MSEC)
 
 struct slot *pbft_client_free_read(struct pbft_client *c)
 {
@@ -318,6 +323,8 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 			fall_back_to_order(c, s, now);
 		if (!body) {
 			pbft_client_await_body(c, s, now);
+			s->resend_at = min(s->resend_at,
+					   now + max_t(u64, 2 * (now - s->first_sent), BODY_WAIT));
 			return;
 		}
 		if (body->sender == s->replier)

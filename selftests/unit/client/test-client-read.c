@@ -130,6 +130,9 @@ static void test_replier(void)
 	u32 i, good = 0;
 
 	start(true);
+	/* The wait for the replier does not grow with these timeouts. */
+	fk.cluster.cfg.t_base = 1000 * WAIT_MAX;
+	fk.cluster.cfg.t_max = fk.cluster.cfg.t_base;
 	fk.long_reads = true;
 	fk.r[2].way = FAKE_SILENT;
 	for (i = 0; i < FAKE_N && !fk.executed; i++)
