@@ -229,7 +229,10 @@ int pbft_read_done(struct pbft_core *c, u64 now, const struct pbft_read *read,
 		return 0;
 	if (ans->since > ans->seq || (ans->res && ans->res->len > PBFT_OP_MAX))
 		return -EINVAL;
-	pbft_read_answered(c, read, ans);
+	if (pbft_read_is_session(read))
+		pbft_session_found(c, read->client, ans->res);
+	else
+		pbft_read_answered(c, read, ans);
 	pbft_finish_entry(c);
 	return 0;
 }

@@ -88,11 +88,12 @@ void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
 		answer(c, cl);
 }
 
-void pbft_session_found(struct pbft_core *c, struct pbft_client *cl, const struct pbft_result *res)
+void pbft_session_found(struct pbft_core *c, u32 client, const struct pbft_result *res)
 {
+	struct pbft_client *cl = pbft_client_find(c, client);
 	__le64 session = 0;
 
-	if (!cl->lookup.since || cl->lookup.done)
+	if (!cl || !cl->lookup.since || cl->lookup.done)
 		return;
 	/* An application of an earlier release has no result for this lookup. */
 	if (res && res->len == sizeof(session) && !c->repairing)

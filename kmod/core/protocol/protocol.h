@@ -119,7 +119,7 @@ void pbft_clients_relay_overdue(struct pbft_core *c);
 void pbft_clients_hand_over(struct pbft_core *c);
 void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt);
 /* Handle the application's answer to pbft_read_session(). @res may be NULL. */
-void pbft_session_found(struct pbft_core *c, struct pbft_client *cl, const struct pbft_result *res);
+void pbft_session_found(struct pbft_core *c, u32 client, const struct pbft_result *res);
 
 /* client_auth.c: clients whose MACs are invalid at some replicas */
 void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt);

@@ -283,10 +283,6 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 	struct pbft_pending_read *r =
 		cl ? pending_read_find(cl, read->session, read->t, read->owed) : NULL;
 
-	if (cl && pbft_read_is_session(read)) {
-		pbft_session_found(c, cl, ans->res);
-		return;
-	}
 	if (!r || r->held)
 		return;		/* this read has expired or has already been answered */
 	r->since = 0;
