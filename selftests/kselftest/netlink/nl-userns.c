@@ -58,7 +58,8 @@ static int command(struct pbft_nl *nl, u8 cmd, int flags)
 
 	if (!msg)
 		return -ENOMEM;
-	if (cmd <= PBFT_CMD_BIND || cmd == PBFT_CMD_RECOVER)
+	/* A SET with a name would create an instance, which needs more: see create(). */
+	if ((cmd != PBFT_CMD_SET && cmd <= PBFT_CMD_BIND) || cmd == PBFT_CMD_RECOVER)
 		nla_put_string(msg, PBFT_A_NAME, "x");
 	return pbft_nl_transact(nl, msg, NULL, NULL);
 }

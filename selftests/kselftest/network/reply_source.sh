@@ -29,11 +29,6 @@ notices()
 	refused 'Encrypt = no' in_ns c pbft-kv -c "$T/plain.conf" -k "$KEYS/client-101.key" -t 2 get key
 }
 
-health()
-{
-	in_ns c pbftctl cluster -c "$CONF" -k "$KEYS/client-102.key"
-}
-
 # suite ALL PREFIX [OPTION]: the instances listen on ALL, and OPTION goes to ip addr add
 suite()
 {
@@ -56,7 +51,7 @@ suite()
 	records "$T/long.rec" 1 2 20000
 	check "IPv$FAMILY: writes are answered" kv load "$T/long.rec"
 	check "IPv$FAMILY: replies in fragments arrive" kv verify "$T/long.rec"
-	check "IPv$FAMILY: a health query is answered" wait_until health
+	check "IPv$FAMILY: a health query is answered" wait_until kv_as 102 status
 	check "IPv$FAMILY: a client learns that it must encrypt" wait_until notices
 	cleanup
 	rm -rf "$KEYS" "$T/$NAME"-db*

@@ -18,7 +18,7 @@ notices()
 	! client_conf=plain.conf seconds=1 kv 101 get key 2>err && grep -q 'Encrypt = no' err
 }
 
-health() { "$bin/pbftctl" cluster -c relayed.conf -k keys/client-102.key >out 2>&1; }
+health() { kv 102 status >out 2>&1; }
 
 # suite NAME LOOPBACK SECOND ALL: the replicas listen on ALL, and the relay writes to SECOND
 suite()

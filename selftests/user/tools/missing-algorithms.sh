@@ -38,7 +38,7 @@ client="-c app/cluster.conf -k app/client.key"
 			names $algorithm pbft-kv -c app/cluster.conf --open get key
 		check "pbft-redis names $algorithm" names $algorithm pbft-redis $client -l ./socket
 	done
-	check "pbftctl cluster names AES-256-GCM" names AES-256-GCM pbftctl cluster $client
+	check "pbft-kv status names AES-256-GCM" names AES-256-GCM pbft-kv $client status
 }
 check "pbftctl init names Ed25519" names Ed25519 pbftctl init a:1 b:1 c:1 d:1 --dir other
 pbftctl change -c cluster/cluster.conf set Timeout=5s >next || bail "no change to sign"
