@@ -1,23 +1,18 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # One call into the core sends at most 256 KiB with bottom halves off, and a work item sends the
-# rest. Here the null service answers a whole batch at once, with 60,000 bytes for each request.
+# rest. Here that is a PRE-PREPARE of 50,000 bytes for each of six backups.
 # shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh; functions are called by name
 . "$(dirname "$0")/../../lib.sh"
 
 TRACE=/sys/kernel/tracing/instances/$NS
 
-# Print the most replies that were sent with bottom halves off between two received messages, and
-# how many were sent with them on. A line's first flag is b or D if they were off, and its third
-# is s in a softirq.
-replies()
+# Print whether bottom halves were on or off for the traced messages, each word once. A line's
+# first flag is b or D if they were off, and its third is s in a softirq.
+bottom_halves()
 {
-	sed -n 's/^[^#].*\] \([^ ]*\) .*: pbft_/\1 /p' "$TRACE/trace" | awk '
-		$4 == "from" { run = 0 }
-		$2 != "reply:" { next }
-		$1 !~ /^([bD]|..s)/ { on++; next }
-		++run > most { most = run }
-		END { print most + 0, on + 0 }'
+	sed -n 's/^[^#].*\] \([^ ]*\) .*: pbft_.*/\1/p' "$TRACE/trace" |
+		awk '{ print /^([bD]|..s)/ ? "off" : "on" }' | sort -u
 }
 
 bench()
@@ -30,27 +25,19 @@ if [ ! -d /sys/kernel/tracing/events ]; then
 	ok 0 "sending with bottom halves off # SKIP this kernel has no tracepoints"
 	exit 0
 fi
-make_net 4
-make_conf 4 Timeout=60s Mtu=16000
-KINDS='n n n n'
-for id in 0 1 2 3; do
-	kernel_setconf $id --service null --null-reply 60000 || bail "replica $id is not configured"
-done
-for_kind n kernel_up --genesis
-wait_all wait_active
-check "single requests are answered" bench -n 2
-check "no reply was deferred for them" field_is 1 tx_deferred = 0
+make_net 7
+make_conf 7 Timeout=60s BatchBytes=120000 InlineMax=60000 Mtu=16000
+start_cluster n n n n n x x
 
+# Replica 6 does not run, so it asks for no retransmission, and gets only the broadcasts.
 mkdir "$TRACE"
-for event in request pre_prepare prepare commit reply other; do
-	echo 'self == 1' >"$TRACE/events/pbft/pbft_$event/filter"
-	echo 1 >"$TRACE/events/pbft/pbft_$event/enable"
-done
-check "concurrent requests are answered" bench -n 48 -d 16
-replies >"$T/replies"
+echo 'out == 1 && peer == 6 && len > 500' >"$TRACE/events/pbft/pbft_pre_prepare/filter"
+echo 1 >"$TRACE/events/pbft/pbft_pre_prepare/enable"
+check "short requests are answered" bench -n 2 -w 1000/0
+check_is "their batches are sent at once" "$(bottom_halves) $(counter 0 tx_deferred)" "off 0"
+
+: >"$TRACE/trace"
+check "long requests are answered" bench -n 2 -w 50000/0
+check_is "their batches are sent with bottom halves on" "$(bottom_halves)" on
+check "they count as deferred" field_is 0 tx_deferred -gt 0
 rmdir "$TRACE"
-read -r most on <"$T/replies"
-diag "at most $most replies in a row with bottom halves off, and $on with them on"
-check "at most four replies are sent in a row with bottom halves off" [ "$most" -le 4 ]
-check "the others are sent with bottom halves on" [ "$on" -gt 0 ]
-check "they are counted" field_is 1 tx_deferred -gt 0
