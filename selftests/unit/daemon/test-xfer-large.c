@@ -217,14 +217,20 @@ static size_t fetch_page(struct pbft_store *src, const struct pbft_snapshot *s)
 	const struct pbft_log_head head = { .seq = s->seq };
 	const u64 end = now + 3600000 * MS;
 	const size_t before = allocated();
+	const struct pbft_xfer_stats *stats = pbft_xfer_stats(peers[0].x);
+	u64 summaries = stats->indexes;
 	size_t most = before;
 
 	if (pbft_xfer_fetch(peers[0].x, now, &head, &s->tree.root.digest, 0xe) ||
 	    pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe))
 		return SIZE_MAX;
-	while (now < end && step())
+	while (now < end && step()) {
 		if (now / MS % 16 == 0)
 			most = max(most, allocated());
+		/* On a slow machine, comparing the page with its summary takes seconds. */
+		now += (stats->indexes - summaries) * 5000 * MS;
+		summaries = stats->indexes;
+	}
 	print_cost("one page");
 	return (most - before) >> 20;
 }
@@ -279,10 +285,13 @@ static void test_large_page(u32 format, u32 megabytes)
 
 	had = stats->bytes;
 	fill_page(src, count, 50, VALUE - 2, 3);
+	fill_page(src, count, 300, VALUE - 3, 4);
 	loss = 2;
-	grown = fetch_page(src, src->snapshots[src->n_snapshots - 1]);
+	grown = fetch_page(src, src->snapshots[src->n_snapshots - 2]);
 	ok(same_state(src, sink) && stats->bytes - had < size / 10 && grown < 16,
 	   "under loss, its changed values are fetched with %zu MB of memory", grown);
+	ok(stats->installed == 4 && stats->indexes == 3,
+	   "the time for comparing the page counts neither as a stall nor against a peer");
 	network_end();
 	test_large_repair(src);
 	pbft_store_close(sink);

@@ -3,6 +3,7 @@
 # Gateways that are started as their units start them, with a read-only cluster file, outlive all
 # machines in that file. Other programs warn that they cannot store an epoch.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+# shellcheck disable=SC2119 # the clusters need no options
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # The directory of pbftctl init stays usable while machines are replaced and keys are rotated.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+# shellcheck disable=SC2119 # the clusters need no options
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"
@@ -62,7 +63,7 @@ check "the key is rotated with the files of a client" rotate app third.key
 check "the default directory follows that rotation" cmp third.key cluster/client.key
 
 # The third rotation happens on a machine that does not have the directory.
-ctl join cluster/clients.bundle --dir far && (cd far && rotate . ../fourth.key) ||
+{ ctl join cluster/clients.bundle --dir far && (cd far && rotate . ../fourth.key); } ||
 	bail "the key is not rotated"
 check "invite says what to do about a key that was rotated elsewhere" \
 	refuses 'copy the new one to cluster/client.key' invite "$(machine 6)" --timeout 1

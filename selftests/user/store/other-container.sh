@@ -23,8 +23,8 @@ contained()
 # run_contained I PREFIX: start machine I in a new namespace, by a shell with this prefix
 run_contained()
 {
-	pbftctl join "$(bundle "$1")" --userspace --dir "m$1" >command || bail "machine $1 cannot join"
-	unshare -pf --kill-child sh -c "$2 $(cat command) --journal-size 16M; exit" >"log.$1" 2>&1 &
+	pbftctl join "$(bundle "$1")" --userspace --dir "m$1" >line || bail "machine $1 cannot join"
+	unshare -pf --kill-child sh -c "$2 $(cat line) --journal-size 16M; exit" >"log.$1" 2>&1 &
 	containers="$containers $!"
 }
 
@@ -37,11 +37,11 @@ run_contained 1 ''
 
 for pid in 1 2; do
 	m=$((pid - 1))
-	{ votes $m && ctl snapshot save "$(db $m)" outside; } || bail "$(cat err)"
+	{ votes "$m" && ctl snapshot save "$(db "$m")" outside; } || bail "$(cat err)"
 	check "snapshot save works as process $pid, like the daemon" \
-		contained $pid pbftctl snapshot save "$(db $m)" inside
+		contained $pid pbftctl snapshot save "$(db "$m")" inside
 	check "its snapshot is intact" ctl snapshot verify inside
-	contained $pid pbftd --db "$(db $m)" --dump-records
+	contained $pid pbftd --db "$(db "$m")" --dump-records
 	check "pbftd --dump-records works as process $pid" grep -q apple out
 done
 check "compact works as process 1" contained 1 pbftctl compact "$(db 0)" --timeout 3

@@ -3,6 +3,7 @@
 # The replicas do not confirm the epoch and the time of saving in a snapshot's header. verify must
 # not say that they do, and a restore must not rely on them.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+# shellcheck disable=SC2119 # the clusters need no options
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"

@@ -68,8 +68,8 @@ pasted()
 }
 check "join: a bundle may begin with an empty line" pasted sed '1i\ '
 check "join: a bundle may come from a YAML block" pasted sed -e 's/^/    /' -e '1ibundle: |'
-check "join: a bundle may be quoted in a mail" pasted sed -e 's/^/> /' -e '1iHello,' -e '$aRegards'
-check "join: a bundle may have a code fence" pasted sed -e '1i~~~' -e '$a~~~'
+check "join: a bundle may be quoted in a mail" pasted sed -e 's/^/> /' -e '1iHello,' -e "\$aRegards"
+check "join: a bundle may have a code fence" pasted sed -e '1i~~~' -e "\$a~~~"
 check "join: a bundle may have lost its comments" pasted grep -v '^#'
 cat "$(bundle 0)" "$(bundle 1)" >two
 check "join: two bundles in one file are refused" refuses 'several bundles' join two --dir none

@@ -310,7 +310,20 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 	return 0;
 }
 
-/* Nothing arrives while we or a peer pass over a whole page, so allow time for that. */
+/* The time that we have spent on a large page is neither a stall nor the fault of a peer. */
+static void restart_timers(struct pbft_xfer *x, u64 now)
+{
+	if (!x->was_hashing)
+		return;
+	x->was_hashing = false;
+	x->moved_at = now;
+	for (struct xfer_job *j = x->jobs; j < x->jobs + XFER_JOBS; j++) {
+		j->since = now;
+		j->deadline = max(j->deadline, now + x->rto);
+	}
+}
+
+/* A peer of an earlier release encodes a whole page before it answers, so allow time for that. */
 static bool has_stalled(const struct pbft_xfer *x, u64 now)
 {
 	u64 largest = 0;
@@ -374,6 +387,7 @@ int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 		    const struct pbft_log_head *head,
 		    const struct pbft_digest *root, u64 peers)
 {
+	restart_timers(x, now);
 	if (x->active && x->head.seq == head->seq &&
 	    pbft_digest_eq(&x->target.root.digest, root)) {
 		x->peers = peers;
@@ -447,6 +461,7 @@ int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 		pbft_xfer_serve(x, now, peer, h, len);
 		return 0;
 	}
+	restart_timers(x, now);
 	j = pbft_xfer_job_find(x, peer, h);
 	if (j && h->type == PBFT_XFER_DATA)
 		return pbft_xfer_job_recv(x, now, j, h, len - sizeof(*h));
@@ -471,6 +486,7 @@ int pbft_xfer_tick(struct pbft_xfer *x, u64 now)
 
 	if (!fetching(x))
 		return 0;
+	restart_timers(x, now);
 	for (i = 0; i < XFER_JOBS; i++) {
 		if (x->jobs[i].used && x->jobs[i].deadline <= now)
 			pbft_xfer_job_timeout(x, &x->jobs[i], now);

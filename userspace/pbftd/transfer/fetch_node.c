@@ -607,6 +607,7 @@ static int receive_node(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 
 	if (j->level < PBFT_TREE_PAGE_LEVEL)
 		return receive_interior(x, j, now);
+	x->was_hashing |= is_large(x, j);
 	if (j->level == PBFT_TREE_PAGE_LEVEL)
 		return receive_page(x, j, now);
 	ret = receive_index(x, j, now);

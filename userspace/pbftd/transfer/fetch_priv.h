@@ -29,7 +29,7 @@
  */
 #define XFER_LARGE	(4u << 20)
 #define XFER_STEP_CHUNKS	128
-#define XFER_HASH_RATE	(64u << 20)	/* bytes that a slow machine hashes and copies per second */
+#define XFER_HASH_RATE	(64u << 20)	/* bytes that a slow peer hashes and copies per second */
 /*
  * If we still lag after this many state transfers in a row that each took less than XFER_STALL, the
  * cluster reaches checkpoints faster than we can fetch them. We then ask the peers to delay their
@@ -134,6 +134,7 @@ struct pbft_xfer {
 	struct xfer_target newer;
 	u64 lacking;		/* peers that do not have the checkpoint being fetched */
 	u64 moved_at;		/* when this transfer began, or a node last arrived */
+	bool was_hashing;	/* we have passed over a large page since the last event */
 	u64 begun_at;
 	u64 installed;		/* sequence number of the last installed state */
 	/* How many short state transfers in a row have ended with this replica still lagging. */

@@ -52,6 +52,7 @@ int pbft_xfer_check(struct pbft_xfer *x, bool *done)
 		err = verify_page(x, page, &bytes);
 		sum += bytes;
 	}
+	x->was_hashing |= sum > XFER_LARGE;
 	if (mine)
 		pbft_store_abort(st);
 	*done = page == PBFT_TREE_PAGES;
