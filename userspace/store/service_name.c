@@ -51,8 +51,9 @@ int pbft_store_check_name(struct pbft_store *st, bool named)
 	if (is_our_service(st, &name))
 		return 0;
 	snprintf(st->err, sizeof(st->err),
-		 "%s: the database belongs to the service %.*s, not to %s", st->opts.dir,
-		 (int)name.mv_size, (const char *)name.mv_data, pbft_store_service_name(st));
+		 "%s: the database belongs to the service %.*s, not to %s; start pbftd with the --service of its cluster",
+		 st->opts.dir, (int)name.mv_size, (const char *)name.mv_data,
+		 pbft_store_service_name(st));
 	return -EINVAL;
 }
 

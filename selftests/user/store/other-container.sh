@@ -44,7 +44,7 @@ for pid in 1 2; do
 	contained $pid pbftd --db "$(db "$m")" --dump-records
 	check "pbftd --dump-records works as process $pid" grep -q apple out
 done
-check "compact works as process 1" contained 1 pbftctl compact "$(db 0)" --timeout 3
+check "compact works as process 1, on the directory of join" contained 1 pbftctl compact m0 --timeout 3
 contained 1 pbftctl snapshot save "$(db 0)" no/such/file
 check "a tool that fails there keeps its exit status" [ $? = 1 ]
 

@@ -64,4 +64,10 @@ check "the state of a restored cluster shows its epoch" \
 
 pbftctl init --from fixed --service mvcc -o no 127.0.0.1 2>err
 check "init names dump and load as the way from kv to mvcc" grep -q 'pbft-kv dump.*pbft-kv load' err
+for i in 0 1 2 3; do rm -r "db.$i" && ctl snapshot restore fixed -c cluster.conf --db "db.$i"; done
+start_all
+{ kv 100 put fruit apple && kv 100 dump >records; } || bail "the restored cluster is not dumped"
+stop_all
+for i in 0 1 2 3; do run $i; done
+check "that way leads there" [ "$(app load records >/dev/null && app get fruit)" = apple ]
 done_testing

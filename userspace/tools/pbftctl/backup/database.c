@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "database.h"
-#include "lib/cli/default_paths.h"
 #include "store/offline.h"
 #include "store/state_record.h"
 
@@ -15,11 +14,11 @@
 int find_database(struct database *db, const struct command *cmd, const char *name,
 		  const char *dir)
 {
-	const bool path = dir || strchr(name, '/');
+	const bool path = dir || is_path(name);
 	struct stat sb;
 
 	*db = (struct database){ .cmd = cmd, .name = name };
-	if (snprintf(db->dir, sizeof(db->dir), path ? "%s" : PBFT_STATE_DIR "/%s/db", dir ?: name) >=
+	if (snprintf(db->dir, sizeof(db->dir), "%s", dir ?: database_path(name)) >=
 	    (int)sizeof(db->dir) - NAME_MAX)
 		return usage_error(cmd, "the name is too long");
 	if (stat(db->dir, &sb))
