@@ -9,6 +9,8 @@
 #include "offline.h"
 #include "state_record.h"
 
+#define REMEDY	"; start pbftd with the cluster's --service, and first delete data.mdb if another service has written it"
+
 #define NAME	"service"	/* key in the meta table */
 
 /*
@@ -51,7 +53,7 @@ int pbft_store_check_name(struct pbft_store *st, bool named)
 	if (is_our_service(st, &name))
 		return 0;
 	snprintf(st->err, sizeof(st->err),
-		 "%s: the database belongs to the service %.*s, not to %s; start pbftd with the --service of its cluster",
+		 "%s: the database belongs to the service %.*s, not to %s" REMEDY,
 		 st->opts.dir, (int)name.mv_size, (const char *)name.mv_data,
 		 pbft_store_service_name(st));
 	return -EINVAL;
@@ -92,7 +94,7 @@ int pbft_store_check_state(struct pbft_store *st)
 	if (is_our_service(st, &name))
 		return 0;
 	snprintf(st->err, sizeof(st->err),
-		 "%s: the other replicas have the service %.*s, and this one %s", st->opts.dir,
+		 "%s: the other replicas have the service %.*s, and this one %s" REMEDY, st->opts.dir,
 		 (int)name.mv_size, (const char *)name.mv_data, pbft_store_service_name(st));
 	return -EINVAL;
 }
