@@ -27,8 +27,11 @@ check "pbftctl cluster shows all four replicas as voting" \
 check "pbft-kv status shows all four replicas as voting" within 120 holds 0 "$all" kv 100 status
 check "timestamps are ISO 8601, with their UTC offset" within 120 \
 	holds 0 'j["at"][10] == "T" and j["at"][19:] == "+05:30"' env TZ=IST-5:30 "$bin/pbftctl" cluster ./db.1
+# Two notes depend on the host. The one on journals is always due, because these replicas have none.
+findings='[(f["code"], f.get("replica")) for f in j["findings"]
+	if f["severity"] != "note" or f["code"] not in ("volatile", "socket-buffers")]'
 check "doctor finds nothing wrong in a healthy cluster" \
-	within 120 holds 0 'j["findings"] == []' ctl doctor ./db.2 --time 1
+	within 120 holds 0 "$findings == [(\"journal\", None)]" ctl doctor ./db.2 --time 1
 
 "$bin/pbft-bench" -c cluster.conf --keys keys --clients 102 -w put --rate 100 --seconds 600 >bench 2>&1 &
 load=$!
@@ -78,7 +81,7 @@ one="${states}[3] == 'silent' and j['works'] and j['spare'] == 0"
 check "with one replica killed, pbftctl cluster shows that no more may fail" \
 	within 120 holds 0 "$one" ctl cluster ./db.1
 check "doctor names the killed replica" within 120 \
-	holds 4 '[(f["code"], f.get("replica")) for f in j["findings"]] == [("silent", 3)]' ctl doctor ./db.1 --time 1
+	holds 4 "$findings == [(\"silent\", 3), (\"journal\", None)]" ctl doctor ./db.1 --time 1
 ctl down ./db.2
 check "with two replicas down, pbft-kv status shows that the cluster is stalled" within 120 \
 	holds 3 'j["taking_part"] == 2 and not j["works"]' kv 100 -t 1 status

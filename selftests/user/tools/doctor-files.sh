@@ -91,21 +91,24 @@ check "nothing is wrong after these restarts" well 0
 
 # ---- another service
 
+# ended_with PATTERN: doctor on machine 3 prints this error of its daemon
+ended_with()
+{
+	within 120 gone "$(cat pid.3)" && doctor 3
+	grep -q "ended with an error: .*$1" doctor.err
+}
+
 stop 3
 run 3 --service kv
-within 120 gone "$(cat pid.3)"
-doctor 3
-check "doctor says that the daemon has ended because of its service" \
-	grep -q 'belongs to the service mvcc, not to kv' doctor.err
+check "doctor says that the database belongs to another service" \
+	ended_with "service mvcc, not to kv.*the cluster's --service"
 rm "$(db 3)/data.mdb"
 run 3 --service kv
-check "doctor reports a daemon that runs another service" \
-	finds 0 service 'Replica 3 runs the service kv.*delete the file data.mdb'
-stop 3
+check "doctor says that the other replicas run another service" \
+	ended_with 'other replicas have the service mvcc.*delete data.mdb'
 rm "$(db 3)/data.mdb"
 run 3
 check "the replica votes after the advised steps" votes 3
-check "they cure that" cured 0 service
 
 # ---- the host and its network
 

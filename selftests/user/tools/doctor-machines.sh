@@ -67,7 +67,13 @@ check "doctor reports a standby that was never started" finds 0 standby 'does no
 check "the advised change is accepted" follow_change
 check "it cures that" cured 0 standby
 ctl invite "$(machine 5)"
-join_machine 5
+pbftctl join "$(bundle 5)" --userspace --dir m5 >command.5 && run 5 --service kv
+check "doctor reports a standby that runs another service" \
+	finds 0 service 'Replica 4 runs the service kv.*delete the file data.mdb'
+stop 5
+rm "$(db 5)/data.mdb"
+run 5
+check "the advised steps cure that" cured 0 service
 check "doctor on a standby says that it is one" finds 5 standby 'Replica 4 is a standby'
 check "doctor finds nothing wrong with a healthy standby" well 5
 chmod 644 m5/r.key
