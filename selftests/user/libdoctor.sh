@@ -20,17 +20,37 @@ lacks_finding() { doctor "$1"; [ "$status" != 1 ] && ! grep -q -e "^[a-z]* $2 " 
 show_findings() { sed 's/^/# /' found doctor.err; return 1; }
 
 # finds I CODE [PATTERN]: wait until doctor on machine I has such a finding
-finds() { within 120 has_finding "$@" || show_findings; }
+finds() { within 35 has_finding "$@" || show_findings; }
 
 # cured I CODE: wait until doctor on machine I no longer has such a finding
-cured() { within 120 lacks_finding "$@" || show_findings; }
+cured() { within 35 lacks_finding "$@" || show_findings; }
 
 # well I: wait until doctor on machine I finds no problem, and has no warning
 is_well() { doctor "$1"; [ "$status" = 0 ]; }
-well() { within 120 is_well "$1" || show_findings; }
+well() { within 35 is_well "$1" || show_findings; }
 
 # advised PREFIX: print the quoted command that begins with PREFIX in doctor's last advice
 advised() { sed -n "s/.*\"\\($1[^\"]*\\)\".*/\\1/p" found | head -n 1; }
+
+# follow_change [SED]: make the change that doctor has advised, after editing it with this script
+# shellcheck disable=SC2046,SC2120 # the words of a step; most changes need no edit
+follow_change() { agree $(advised 'pbftctl change' | sed "s/pbftctl change//; ${1-}") 2>warnings; }
+
+# with_fault FAULT COMMAND...: the daemons that the command starts have a fault of faulty-daemon.c
+with_fault()
+{
+	export LD_PRELOAD="$USER_TEST/build/bin/faulty-daemon.so" FAULT="$1"
+	shift
+	"$@"
+	unset LD_PRELOAD
+}
+
+# own_network: succeed if lib.sh has given the test a network namespace of its own
+own_network()
+{
+	[ "$(readlink /proc/self/ns/net)" != "$(readlink "/proc/$PPID/ns/net")" ] &&
+		[ "$(awk '{ print $3 }' /proc/self/uid_map)" = 1 ]
+}
 
 # anew [OPTION...]: remove the cluster, and run init_cluster
 # shellcheck disable=SC2120 # most tests have no option for it

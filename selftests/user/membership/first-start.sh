@@ -99,7 +99,7 @@ check "all begin when it has joined with the right bundle" begin 0 1 2 3
 
 # ---- stored lists. The archives have a fixed port, so they need a network namespace.
 
-if [ "$(readlink /proc/self/ns/net)" = "$(readlink /proc/$PPID/ns/net)" ]; then
+if ! own_network; then
 	skip "stored lists prove a second join" "there is no network namespace"
 	done_testing
 fi

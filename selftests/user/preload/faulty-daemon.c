@@ -4,6 +4,8 @@
  *
  *	forge		a lookup of the value "genuine" returns "swindle"; the database is intact
  *	lose:PORT	every fifth datagram to this UDP port is lost
+ *	mtu:BYTES	longer datagrams are lost
+ *	delay:MS	sending datagrams takes this long
  *	no-tcp		outgoing TCP connections fail
  *	rmem-max:BYTES	socket buffers are limited as by net.core.rmem_max without CAP_NET_ADMIN
  */
@@ -14,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #define REAL(name)	((typeof(name) *)dlsym(RTLD_NEXT, #name))
 
@@ -40,14 +43,32 @@ int mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value)
 	return 0;
 }
 
+static int too_long(const struct msghdr *m)
+{
+	size_t len = 0;
+
+	for (size_t i = 0; i < m->msg_iovlen; i++)
+		len += m->msg_iov[i].iov_len;
+	return fault("mtu:") && len > (size_t)atoi(fault("mtu:"));
+}
+
+ssize_t sendmsg(int fd, const struct msghdr *m, int flags)
+{
+	return too_long(m) ? 0 : REAL(sendmsg)(fd, m, flags);
+}
+
 int sendmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags)
 {
 	const int port = atoi(fault("lose:") ?: "0");
 	static unsigned int seed = 1;
 
+	if (fault("delay:"))
+		usleep(1000 * atoi(fault("delay:")));
 	for (unsigned int i = 0; i < count; i++) {
 		const struct sockaddr_in *to = messages[i].msg_hdr.msg_name;
 
+		if (too_long(&messages[i].msg_hdr))
+			continue;
 		if (!to || ntohs(to->sin_port) != port || rand_r(&seed) % 5)
 			REAL(sendmmsg)(fd, &messages[i], 1, flags);
 	}

@@ -108,6 +108,9 @@ check "doctor does not report the repair of a diverged state as an intrusion" la
 echo '# edited' >>svc/new.py
 check "doctor reports a service program that was replaced on disk" \
 	finds 'Replica 3 runs a service whose program was changed'
+sed -i '$d' svc/new.py
+put_back() { doctor; [ $? != 1 ] && lacks 'program was changed'; }
+check "putting the program back cures that" within 120 put_back
 halt TERM 2
 run 2 new
 for m in 2 3; do ctl wait ./db.$m --active --voting --synced --timeout 120 >/dev/null; done
@@ -115,6 +118,11 @@ seconds=2 kv 100 call name >/dev/null 2>&1
 check "doctor reports two differing states, neither of which has a quorum" \
 	finds 'no quorum agrees: replicas [02] and [13] have one'
 check "the log reports that the replicas' states differ" logs 0 "states differ after batch"
+halt TERM 2 3
+rm -r db.2 db.3
+for m in 2 3; do run $m old; done
+check "the chosen program, their journals and empty databases cure that" \
+	eval 'kv 100 call name >/dev/null'
 
 anew
 sed -i 's/^        old = .*/        raise SystemExit(3)/' svc/new.py

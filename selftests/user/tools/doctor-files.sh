@@ -12,15 +12,6 @@
 # restart I [OPTION...]: restart machine I, and wait until it votes
 restart() { stop "$1" && run "$@" && votes "$1"; }
 
-# with_fault FAULT COMMAND...: the daemons that the command starts have a fault of faulty-daemon.c
-with_fault()
-{
-	export LD_PRELOAD="$USER_TEST/build/bin/faulty-daemon.so" FAULT="$1"
-	shift
-	"$@"
-	unset LD_PRELOAD
-}
-
 # ---- mistakes at the first start
 
 init_cluster

@@ -16,13 +16,6 @@ copy()
 		run "$1" && votes "$1"
 }
 
-# follow_change: make the change that doctor has advised
-follow_change()
-{
-	# shellcheck disable=SC2046 # the words of a step
-	agree $(advised 'pbftctl change' | cut -d ' ' -f 3-)
-}
-
 join_all
 votes 0 1 2 3 || bail "a replica does not vote"
 check "doctor takes the directory of join --dir for the replica" well 0
@@ -116,6 +109,6 @@ join_machine 6
 check "the advised replacement votes" votes 6
 check "no voter is silent then" cured 0 '\(setting\|silent\)'
 check "doctor advises forgetting the replaced machine" finds 0 standby 'change forget 4'
-follow_change 2>err
+follow_change
 check "nothing is wrong after that" well 0
 done_testing

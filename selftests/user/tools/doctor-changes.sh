@@ -1,0 +1,93 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# pbftctl doctor on a cluster from init and join, when the remedy is a change of the cluster or a
+# new start. The test follows each remedy, and checks that it cures the fault.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/../lib.sh"
+# shellcheck source=selftests/user/libjoined.sh
+. "$USER_TEST/selftests/user/libjoined.sh"
+# shellcheck source=selftests/user/libdoctor.sh
+. "$USER_TEST/selftests/user/libdoctor.sh"
+
+# ---- too many machines are wiped before the cluster begins
+
+init_cluster
+for m in 0 1 2; do join_machine $m; done
+within 120 grep -qsa -e '[0-9a-f]\{96\}-' "$(db 0)/members/joined.1" || bail "nonces are missing"
+stop 1 2
+rm -r m1 m2
+for m in 1 2 3; do join_machine $m; done
+check "doctor reports a cluster that cannot begin" finds 0 genesis 'begin with a new init'
+anew
+for m in 0 1 2 3; do join_machine $m; done
+check "a new init cures that" well 0
+app put key 1
+
+# ---- journals that are missing
+
+stop 0 1 2 3
+for m in 1 2; do mv m$m/r/journal journal.$m; done
+for m in 0 1 2 3; do run $m; done
+check "doctor reports too many lost journals" finds 0 forgotten 'Start them with their journals'
+stop 1 2
+for m in 1 2; do mv journal.$m m$m/r/journal && run $m; done
+check "their journals cure that" well 0
+
+# ---- a wrong clock
+
+stop 3
+export LD_PRELOAD="$wrong_clock" CLOCK_AHEAD=3600
+run 3
+unset LD_PRELOAD
+check "doctor reports a wrong clock" finds 0 clock 'replica 3 is 1.0h ahead'
+stop 3
+run 3
+check "the right time cures that" cured 0 clock
+
+# ---- the generations of a key run out
+
+votes 3 && ctl rotate-key m3 250
+check "doctor warns of the last generations" finds 0 generations 'pbftctl change rekey'
+check "the advised change is accepted" follow_change
+check "it cures that" cured 0 generations
+
+# ---- a replacement that never joins
+
+ctl invite "$(machine 4)" --replace 3
+check "doctor reports the change that waits" finds 0 change 'for replica 4'
+grep '^warning change' found >advice && mv advice found
+check "the advised change withdraws it" follow_change
+check "that cures it" cured 0 change
+agree forget 4
+
+# ---- another program has taken a replica's port
+
+if [ -x /usr/bin/python3 ]; then
+	stop 2
+	/usr/bin/python3 -c 'import signal, socket, sys
+s = socket.socket(type=socket.SOCK_DGRAM)
+s.bind(("127.0.0.3", int(sys.argv[1])))
+print("bound", flush=True)
+signal.pause()' "$port" >log.other &
+	pids="$pids $!"
+	logs other bound && run 2
+	check "doctor reports the port that is in use" finds 2 endpoint 'change move 2 ENDPOINT'
+	check "the advised change is accepted" follow_change "s/ENDPOINT/$(machine 7)/"
+	check "the replica votes at its new address" votes 2
+else
+	skip "doctor reports the port that is in use" "there is no python3"
+fi
+
+# ---- a path that drops large datagrams, and a slow one
+
+stop 3
+with_fault mtu:1300 run 3
+check "doctor reports a path that drops large datagrams" finds 0 large 'change set Mtu=BYTES'
+check "the advised change is accepted" follow_change s/BYTES/1200/
+check "the lower Mtu cures that" cured 0 large
+stop 3
+with_fault delay:300 run 3
+check "doctor warns of a long delay" finds 0 delay 'change set Timeout=TIME'
+check "the advised change is accepted" follow_change s/TIME/8s/
+check "the longer Timeout cures that" cured 0 delay
+done_testing
