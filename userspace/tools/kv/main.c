@@ -285,6 +285,22 @@ static bool check_usage(const struct command *cmd, const struct tool *t, const s
 	return false;
 }
 
+static void report_unsaved(int err, const char *message)
+{
+	if (err)
+		report_error("%s", message);
+}
+
+/* The library's own warning about a file that it cannot update would not be JSON. */
+static int open_cluster(struct tool *t, const char *path, char *err, size_t errlen)
+{
+	const int ret = pbft_cluster_open(&t->cluster, path, err, errlen);
+
+	if (!ret)
+		pbft_cluster_on_save(t->cluster, report_unsaved);
+	return ret;
+}
+
 static bool read_files(struct tool *t, struct options *o)
 {
 	char err[512];
@@ -292,7 +308,7 @@ static bool read_files(struct tool *t, struct options *o)
 	o->cluster = pbft_find_cluster(o->cluster, "-c FILE", err, sizeof(err));
 	if (o->cluster)
 		o->key = pbft_find_client_key(o->key, "-k FILE", err, sizeof(err));
-	if (!o->cluster || !o->key || pbft_cluster_open(&t->cluster, o->cluster, err, sizeof(err)) ||
+	if (!o->cluster || !o->key || open_cluster(t, o->cluster, err, sizeof(err)) ||
 	    pbft_key_load(o->key, false, t->key, err, sizeof(err)))
 		report_error("%s", err);
 	else if (pbft_cluster_hides(t->cluster, t->key, err, sizeof(err)))
@@ -322,7 +338,7 @@ static bool run_as_open_client(struct tool *t, const struct options *o)
 	const char *env = getenv("PBFT_KEY"), *key = o->key ?: env && *env ? env : NULL;
 	int ret;
 
-	if (!cluster || pbft_cluster_open(&t->cluster, cluster, err, sizeof(err)) ||
+	if (!cluster || open_cluster(t, cluster, err, sizeof(err)) ||
 	    (key && pbft_key_load(key, false, t->key, err, sizeof(err)))) {
 		report_error("%s", err);
 		return false;
