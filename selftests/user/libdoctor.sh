@@ -20,14 +20,14 @@ lacks_finding() { doctor "$1"; [ "$status" != 1 ] && ! grep -q -e "^[a-z]* $2 " 
 show_findings() { sed 's/^/# /' found doctor.err; return 1; }
 
 # finds I CODE [PATTERN]: wait until doctor on machine I has such a finding
-finds() { within 35 has_finding "$@" || show_findings; }
+finds() { within 120 has_finding "$@" || show_findings; }
 
 # cured I CODE: wait until doctor on machine I no longer has such a finding
-cured() { within 35 lacks_finding "$@" || show_findings; }
+cured() { within 120 lacks_finding "$@" || show_findings; }
 
 # well I: wait until doctor on machine I finds no problem, and has no warning
 is_well() { doctor "$1"; [ "$status" = 0 ]; }
-well() { within 35 is_well "$1" || show_findings; }
+well() { within 120 is_well "$1" || show_findings; }
 
 # advised PREFIX: print the quoted command that begins with PREFIX in doctor's last advice
 advised() { sed -n "s/.*\"\\($1[^\"]*\\)\".*/\\1/p" found | head -n 1; }

@@ -5,7 +5,7 @@
  *	forge		a lookup of the value "genuine" returns "swindle"; the database is intact
  *	lose:PORT	every fifth datagram to this UDP port is lost
  *	mtu:BYTES	longer datagrams are lost
- *	delay:MS	sending datagrams takes this long
+ *	delay:MS	the peers' datagrams arrive this late
  *	no-tcp		outgoing TCP connections fail
  *	rmem-max:BYTES	socket buffers are limited as by net.core.rmem_max without CAP_NET_ADMIN
  */
@@ -62,8 +62,6 @@ int sendmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags)
 	const int port = atoi(fault("lose:") ?: "0");
 	static unsigned int seed = 1;
 
-	if (fault("delay:"))
-		usleep(1000 * atoi(fault("delay:")));
 	for (unsigned int i = 0; i < count; i++) {
 		const struct sockaddr_in *to = messages[i].msg_hdr.msg_name;
 
@@ -73,6 +71,16 @@ int sendmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags)
 			REAL(sendmmsg)(fd, &messages[i], 1, flags);
 	}
 	return count;
+}
+
+int recvmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags,
+	     struct timespec *timeout)
+{
+	const int n = REAL(recvmmsg)(fd, messages, count, flags, timeout);
+
+	if (n > 0 && fault("delay:"))
+		usleep(1000 * atoi(fault("delay:")));
+	return n;
 }
 
 int setsockopt(int fd, int level, int name, const void *value, socklen_t len)
