@@ -271,13 +271,15 @@ static void test_large_page(u32 format, u32 megabytes)
 	test_summed = format == 2;
 	src = test_store(format == 2 ? "page-2" : "page-1", 0);
 	sink = test_store(format == 2 ? "page-sink-2" : "page-sink-1", 1);
+	src->limit = U64_MAX;
 	fill_page(src, count, 1, VALUE, 1);
 	fill_page(src, count, 200, VALUE - 1, 2);
 	size = src->tree.page[PAGE].size;
 	network(src, sink);
 	stats = pbft_xfer_stats(peers[0].x);
 	grown = fetch_page(src, src->snapshots[0]);
-	ok(same_state(src, sink), "format %u: a page of %llu MB is fetched: %s", format,
+	ok(size > (u64)megabytes * 1000000 && same_state(src, sink),
+	   "format %u: a page of %llu MB is fetched: %s", format,
 	   (unsigned long long)size >> 20, sink->err);
 	ok(grown < 16, "all four daemons together need %zu MB of memory for that", grown);
 	ok(stats->installed == 2 && stats->bytes < size + size / 10,

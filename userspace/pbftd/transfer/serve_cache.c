@@ -12,7 +12,7 @@
 #include "sketch.h"
 
 #define PART_BYTES	(256u << 10)
-#define PARTS_BEHIND	8	/* parts that are kept for retransmissions */
+#define PARTS_KEPT	8	/* parts of one encoding, for retransmissions and other peers */
 #define SKIP_MAX	(1u << 16)	/* entries that one request may skip to find its part */
 /* The values of xfer_cached.part for the entries that hold a struct bookmarks or a sketch. */
 #define BOOKMARKS	U64_MAX
@@ -89,11 +89,16 @@ static struct xfer_cached *evict_cached(struct pbft_xfer *x)
 	return oldest;
 }
 
+static bool belongs_to(const struct xfer_cached *c, const struct xfer_range *r)
+{
+	return c->used && c->page == r->page && c->level == r->level &&
+	       pbft_digest_eq(&c->root, &r->s->tree.root.digest);
+}
+
 static struct xfer_cached *find(struct pbft_xfer *x, const struct xfer_range *r, u64 part)
 {
 	for (struct xfer_cached *c = x->cache; c < x->cache + XFER_CACHE; c++) {
-		if (c->used && c->page == r->page && c->level == r->level && c->part == part &&
-		    pbft_digest_eq(&c->root, &r->s->tree.root.digest)) {
+		if (c->part == part && belongs_to(c, r)) {
 			c->used = ++x->cache_clock;
 			return c;
 		}
@@ -195,6 +200,23 @@ static int encode_range(struct pbft_xfer *x, const struct xfer_range *r, struct 
 	return err;
 }
 
+/* Make room for another part of the encoding of @r, so that one page never fills the cache. */
+static void evict_part(struct pbft_xfer *x, const struct xfer_range *r)
+{
+	struct xfer_cached *oldest = NULL;
+	u32 count = 0;
+
+	for (struct xfer_cached *c = x->cache; c < x->cache + XFER_CACHE; c++) {
+		if (c->part >= SKETCH || !belongs_to(c, r))
+			continue;
+		count++;
+		if (!oldest || c->used < oldest->used)
+			oldest = c;
+	}
+	if (count >= PARTS_KEPT)
+		cached_free(x, oldest);
+}
+
 /* Encode @part with the beginning of the next one, so that a chunk never spans two. */
 static struct xfer_cached *add_part(struct pbft_xfer *x, const struct xfer_range *r, u64 part)
 {
@@ -202,11 +224,9 @@ static struct xfer_cached *add_part(struct pbft_xfer *x, const struct xfer_range
 	const u64 size = sizeof(struct bookmarks) +
 			 DIV_ROUND_UP(total, PART_BYTES) * sizeof(struct bookmark);
 	struct bookmarks *b = total > PART_BYTES ? find_or_add(x, r, BOOKMARKS, size) : NULL;
-	struct xfer_cached *old = part >= PARTS_BEHIND ? find(x, r, part - PARTS_BEHIND) : NULL;
 	struct pbft_bytes o = { 0 };
 
-	if (old)
-		cached_free(x, old);
+	evict_part(x, r);
 	if ((b || total <= PART_BYTES) &&
 	    !encode_range(x, r, b, from, min(total, from + PART_BYTES + xfer_chunk_max(x)), &o))
 		return add(x, r, part, o.buf, o.len);
