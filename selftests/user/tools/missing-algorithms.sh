@@ -20,7 +20,7 @@ without()
 # names ALGORITHM COMMAND...: the command must fail, and name the algorithm once
 names()
 {
-	! without "$@" && [ "$(grep -c "libcrypto lacks $1" err)" = 1 ] && return
+	! without "$@" && [ "$(grep -c "libcrypto lacks $1, which" err)" = 1 ] && return
 	sed 's/^/# /' err
 	return 1
 }
@@ -40,7 +40,7 @@ client="-c app/cluster.conf -k app/client.key"
 	done
 	check "pbft-kv status names AES-256-GCM" names AES-256-GCM pbft-kv $client status
 }
-check "pbftctl init names Ed25519" names Ed25519 pbftctl init a:1 b:1 c:1 d:1 --dir other
+check "pbftctl init names Ed25519" names Ed25519 pbftctl init a:1 b:1 c:1 d:1 -o other
 pbftctl change -c cluster/cluster.conf set Timeout=5s >next || bail "no change to sign"
 check "pbftctl sign names Ed25519" \
 	names Ed25519 pbftctl sign next -c cluster/cluster.conf -k cluster/admin.key

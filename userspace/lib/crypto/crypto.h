@@ -64,8 +64,6 @@ struct pbft_pair_id {
 	enum pbft_mac_kind mac;
 };
 
-#define PBFT_NO_X25519_TEXT	pbft_crypto_missing_text()
-
 /* Compute the X25519 shared secret. Return -EKEYREJECTED for a public key of low order. */
 int pbft_shared_secret(u8 shared[32], const u8 own_private[32],
 		       const u8 peer_public[32]);
