@@ -15,7 +15,7 @@
 #include "instance.h"
 #include "reserve.h"
 
-#define UNUSED_BYTES_MAX	(8 * PBFT_MSG_MAX)	/* limit on the blocks that wait for a use */
+#define UNUSED_BYTES_MAX	(8 * PBFT_MSG_MAX)	/* limit on the unused blocks */
 #define WANTED_MAX		16	/* max. blocks that one run of the worker adds */
 
 struct piece {

@@ -7,18 +7,20 @@ printed. The file "ready" is created once the ports are bound.
 import select
 import socket
 import sys
+from typing import Any
 
 own, target = (address.strip("[]") for address in sys.argv[1:3])
 
 
-def bound(port):
+def bound(port: int) -> socket.socket:
     s = socket.socket(socket.AF_INET6 if ":" in own else socket.AF_INET, socket.SOCK_DGRAM)
     s.bind((own, port))
     return s
 
 
 inside = {bound(int(a)): int(b) for a, b in (pair.split(":") for pair in sys.argv[3:])}
-mappings, outside = {}, {}
+mappings: dict[tuple[socket.socket, Any], socket.socket] = {}
+outside: dict[socket.socket, tuple[socket.socket, Any]] = {}
 open("ready", "w").close()
 while True:
     for s in select.select([*inside, *outside], [], [])[0]:

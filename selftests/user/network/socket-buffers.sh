@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # Long-running programs say once that the system has capped their socket buffers, and short-lived
 # ones say nothing.
-# shellcheck source=selftests/user/lib.sh
+# shellcheck source=selftests/user/lib.sh disable=SC2119 # the defaults are wanted
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"
@@ -21,6 +21,6 @@ pids="$pids $!"
 check "a gateway names the limits" logs gateway "$warning"
 
 agree set Timeout=5s || bail "the change fails: $(cat err)"
-logs 0 'epoch 2' && app put key 2 && votes 0 || bail "the next epoch does not begin"
+{ logs 0 'epoch 2' && app put key 2 && votes 0; } || bail "the next epoch does not begin"
 check "a replica does not repeat the warning in the next epoch" [ "$(grep -c "$warning" log.0)" = 1 ]
 done_testing
