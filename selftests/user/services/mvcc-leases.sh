@@ -49,7 +49,7 @@ stop 0 1 2 3
 replicas=$(for n in 0 1 2 3; do printf '%s=%s,' $n "$(machine $n)"; done)
 ctl genconf --replica "${replicas%,}" --clients 100-4195 --keys keys --set Window=16 \
 	--set CheckpointInterval=8 -o cluster.conf
-app() { kv 4195 "$@"; }
+cp cluster.conf app/cluster.conf && cp keys/client-4195.key app/client.key
 start_all --service mvcc
 check "a lease expires in a cluster with 4096 clients" expires
 done_testing
