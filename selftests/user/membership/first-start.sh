@@ -47,7 +47,7 @@ stop 3
 join_machine 1
 join_machine 2
 check "a voter learns a nonce from the lists that the others relay" within 120 complete 2
-within 120 relays 0 2 && within 120 relays 1 2 || bail "the list of machine 2 is not relayed"
+for m in 0 1; do within 120 relays $m 2 || bail "the list of machine 2 is not relayed"; done
 stop 2
 run 3
 check "the others begin while machine 2 is slow" begin 0 1 3
@@ -86,6 +86,15 @@ check "doctor names the machine that has not joined" \
 check "doctor's exit status says that the cluster is stalled" [ "$status" = 5 ]
 ctl show m0
 check "other commands say what the daemon waits for" grep -q 'waits for replica 3' err
+# Without a name, doctor looks for the services of systemd in /var/lib/pbft.
+# shellcheck disable=SC2016 # the inner shell expands it
+as_service='mount -t tmpfs none /var/lib && ln -s "$PWD/m0" /var/lib/pbft'
+if unshare -m sh -c "$as_service" 2>/dev/null; then
+	unshare -m sh -c "$as_service && pbftctl doctor" >out 2>&1
+	check "doctor finds a waiting service by itself" grep -q 'waits for replica 3' out
+else
+	skip "doctor finds a waiting service by itself" "there is no mount namespace"
+fi
 kill -STOP "$(cat pid.0)"
 check "doctor notices that a waiting daemon hangs" finds 0 daemon-stuck
 kill -CONT "$(cat pid.0)"

@@ -59,7 +59,8 @@ check "nothing is wrong then" well 0
 # ---- files that were changed while the daemons run, after a change of the keys
 
 cp m1/r.key first.key
-agree rekey && for m in 0 1 2 3; do logs $m 'epoch 2 begins'; done || bail "there is no new epoch"
+agree rekey
+for m in 0 1 2 3; do logs $m 'epoch 2 begins' || bail "there is no new epoch"; done
 votes 0 1 2 3
 cp first.key m1/r.key
 echo 'Window 32' >>m2/r.conf
@@ -132,9 +133,9 @@ trap 'finish; rm -rf "$memory"' EXIT
 stop 0 1 2 3
 for m in 0 1 2 3; do mv m$m "$memory" && ln -s "$memory/m$m" . && run $m; done
 check "doctor notes that all replicas are in memory" finds 0 volatile 'All replicas'
-for m in 0 1 2 3; do
-	stop $m && rm m$m && mv "$memory/m$m" . && run $m && votes $m
-	[ $m != 0 ] || check "doctor warns of those that remain there" finds 0 volatile 'Replica 1 keeps'
+for n in 0 1 2 3; do
+	stop $n && rm m$n && mv "$memory/m$n" . && run $n && votes $n
+	[ $n != 0 ] || check "doctor warns of those that remain there" finds 0 volatile 'Replica 1 keeps'
 done
 check "moving the files to a disk cures that" cured 0 volatile
 done_testing

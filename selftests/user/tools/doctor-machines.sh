@@ -16,6 +16,7 @@ copy()
 		run "$1" && votes "$1"
 }
 
+# shellcheck disable=SC2119 # it needs no option
 join_all
 votes 0 1 2 3 || bail "a replica does not vote"
 check "doctor takes the directory of join --dir for the replica" well 0
@@ -23,7 +24,7 @@ check "other commands take it too" ctl wait m0 --voting --timeout 120
 
 # With a lease, the daemons submit operations of their own all the time.
 app lease grant 600 >/dev/null
-for m in 0 1 2 3; do stop $m && run $m && votes $m; done
+for n in 0 1 2 3; do stop $n && run $n && votes $n; done
 check "nothing is wrong after a rolling restart" well 0
 check "a restart logs no dropped messages" [ "$(cat log.? | grep -c dropping)" = 0 ]
 
@@ -81,8 +82,8 @@ stop 5
 cp -r app old
 ctl genkey new.key &&
 	pbftctl change -c cluster/cluster.conf rotate 100 "$(pbftctl pubkey new.key)" >next &&
-	ctl sign next -c cluster/cluster.conf -k cluster/admin.key &&
-	ctl submit next -c cluster/cluster.conf -k app/client.key --new-key new.key --timeout 120 ||
+	ctl sign next -c cluster/cluster.conf -k cluster/admin.key
+ctl submit next -c cluster/cluster.conf -k app/client.key --new-key new.key --timeout 120 ||
 	bail "$(cat err)"
 cp new.key cluster/client.key
 old_client() { ! pbft-kv -c old/cluster.conf -k old/client.key -t 2 "$@" >out 2>err; }
@@ -96,7 +97,8 @@ check "the present key and cluster file cure that" app put key 1
 # ---- a machine that is restored from an image of an earlier epoch
 
 copy 3 9
-agree rekey && logs 3 'epoch 2 begins' || bail "there is no new epoch"
+agree rekey
+logs 3 'epoch 2 begins' || bail "there is no new epoch"
 stop 3
 run 9
 check "doctor on the restored machine says that its key is obsolete" \
