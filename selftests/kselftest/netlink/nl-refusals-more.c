@@ -6,7 +6,7 @@
 
 #include "nl-refusals.h"
 
-#define CLIENTS		1030	/* more than the default capacity */
+#define CLIENTS		4200	/* more than the default capacity */
 
 static const u8 raw_key[32] = { 7 };
 
@@ -82,7 +82,7 @@ void test_many(struct fixture *fx)
 		    "EXECUTED with 257 results");
 	was_refused(fx, set_raw(fx, CLIENTS), -ENOSPC,
 		    "the client table cannot grow while up: bring it down first",
-		    "1030 clients, while up");
+		    "4200 clients, while up");
 }
 
 void test_raw_keys(struct fixture *fx)
