@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "core/base/frag.h"
+#include "lib/crypto/algorithms.h"
 #include "lib/certificate/fetch.h"
 #include "lib/config/resolve.h"
 #include "lib/crypto/link.h"
@@ -154,6 +155,7 @@ static int prepare(struct querier *a, const struct pbft_cluster *c, u32 id, cons
 		return -EKEYREJECTED;
 	if (!pbft_mac_by_name(&a->pair.mac, c->mac))
 		return -EOPNOTSUPP;
+	rc = pbft_crypto_require(c->encrypt ? PBFT_NEED_AES_GCM : 0);
 	for (u32 i = 0; !rc && i < c->n_replicas; i++)
 		rc = pbft_shared_secret(a->shared[i], key, c->replicas[i].public_key);
 	if (rc)
