@@ -33,7 +33,8 @@ class Jobs(Workload):
         self._numbers = itertools.count()
         self._acknowledged: set[bytes] = set()
 
-    def launch(self, timeout: int, faults: injector.Injector) -> tuple[str, "subprocess.Popen[str]"]:
+    def launch(self, timeout: int,
+               faults: injector.Injector) -> tuple[str, "subprocess.Popen[str]"]:
         """Start a job. Return the key that it puts, and its process."""
         key = f"{PREFIX}{next(self._numbers)}"
         Path(f"{key}.null").touch()
