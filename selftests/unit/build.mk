@@ -145,7 +145,7 @@ unit-precheck-lib = $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=getppid
 
 progs += unit-quota unit-limit
 unit-limit-src = selftests/unit/daemon/test-limit.c selftests/unit/kvstore.c $(pbftd-store-src) \
-	$(addprefix userspace/pbftd/app/,backend.c upgrade.c limit_voter.c ticker.c) $(libpbft-src)
+	$(addprefix userspace/pbftd/app/,backend.c upgrade.c limit_voter.c ticker.c ticker_file.c) $(libpbft-src)
 unit-limit-lib = $(pbftd-store-lib) $(libpbft-lib)
 unit-quota-src = selftests/unit/store/test-quota.c selftests/unit/kvstore.c $(pbftd-store-src) \
 	$(libpbft-client-src)
