@@ -255,8 +255,10 @@ static int bind_backend(struct daemon *d)
 				 d->backend->err);
 		logged = true;
 		pbft_activity_set(&d->activity, PBFT_AWAITS_INSTANCE,
-				  "the daemon waits for its replica: %s.\nStart the instance with pbftctl up, or restart the daemon with --cluster and --key.",
-				  d->backend->err);
+				  "the daemon waits for its replica: %s.\n%s.",
+				  d->backend->err, d->o.user.cluster_path && d->o.user.journal ?
+				  "Restart the daemon, which starts the instance with its journal" :
+				  "Start the instance with pbftctl up, and give it the --journal that it had before");
 		if (wait_for(d, -1, BIND_INTERVAL))
 			return 1;
 		pbft_watchdog_tick(&d->watchdog, now_ns());

@@ -58,6 +58,15 @@ void unchecked(struct doctor *d, const char *code, const char *fmt, ...)
 	json_object_array_add(d->unchecked, o);
 }
 
+const char *replacement_text(char text[REPLACEMENT_MAX], const struct doctor *d, u32 id)
+{
+	if (!d->admins)
+		return "Then replace it by a machine with a new key, in a new Epoch.";
+	snprintf(text, REPLACEMENT_MAX,
+		 "Then replace it with \"pbftctl invite MACHINE --replace %u\".", id);
+	return text;
+}
+
 static void whole_cluster(struct doctor *d)
 {
 	const struct pbft_health *h = &d->v->health;

@@ -89,6 +89,11 @@ void unchecked(struct doctor *d, const char *code, const char *fmt, ...)
 #define SET_BY(d, setting) \
 	((d)->admins ? "with \"pbftctl change set " setting "\"" : "in the cluster file of each node")
 
+#define REPLACEMENT_MAX	80
+/* The advice for replica @id after it has been taken down, because its key cannot be trusted. */
+const char *replacement_text(char text[REPLACEMENT_MAX], const struct doctor *d, u32 id);
+#define REPLACEMENT(d, id)	replacement_text((char [REPLACEMENT_MAX]) { 0 }, d, id)
+
 void doctor_paths(struct doctor *d);		/* connectivity */
 void doctor_settings(struct doctor *d);		/* settings and clocks that must agree */
 void doctor_replicas(struct doctor *d);		/* each replica's daemon, disk and voting state */

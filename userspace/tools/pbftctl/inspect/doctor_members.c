@@ -70,8 +70,11 @@ static void check_tcp(struct doctor *d)
 	const u64 checked = daemons_with(d, PBFT_DF_TCP_CHECKED);
 	const u64 pending = daemons_with(d, PBFT_DF_ADMINS) & voters_of(d) & ~checked;
 
-	/* Skip members whose daemons sent no report, because another check covers them. */
-	for_each_replica(id, d->reported) {
+	/*
+	 * Skip members whose daemons sent no report, or lack the cluster file and so do not listen,
+	 * because other checks cover them.
+	 */
+	for_each_replica(id, d->reported & ~daemons_with(d, PBFT_DF_NO_CONFIG)) {
 		const u64 from = REPORTERS_OF(d, checked, no_tcp, id);
 
 		if (from)

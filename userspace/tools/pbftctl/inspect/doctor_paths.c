@@ -201,7 +201,7 @@ static void refused_client(struct doctor *d, u32 client, u64 by, const char *why
 			REPLICAS(by), client - PBFT_MEMBER_IDS);
 	else if (admins && client > PBFT_MEMBER_IDS)
 		finding(d, WARNING, "member", WHOLE_CLUSTER,
-			"The daemon of the member with Serial = %u is refused by %s: %s.\nIt may have missed an epoch change, which it fetches by TCP. If this lasts, read its log.",
+			"The daemon of the member with Serial = %u is refused by %s: %s.\nIt may have missed an epoch change, which it fetches by TCP: check the firewall between it and the voters. If this lasts, read its log.",
 			client - PBFT_MEMBER_IDS, REPLICAS(by), why);
 	else
 		finding(d, WARNING, "client", WHOLE_CLUSTER, "Client %u is refused by %s: %s.\n%s",

@@ -150,8 +150,8 @@ static void check_misbehavior(struct doctor *d, u32 id)
 			REPLICAS(reporters), id);
 	else if (reporters)
 		finding(d, PROBLEM, "faulty", id,
-			"Replica %u has sent contradictory messages, according to %s.\nUnless its log shows that its service or database differed, two copies of it are running, or it has been broken into: take it down, and keep its journal.",
-			id, REPLICAS(reporters));
+			"Replica %u has sent contradictory messages, according to %s.\nUnless its log shows that its service or database differed, two copies of it are running, or it has been broken into: take it down, and keep its journal. %s",
+			id, REPLICAS(reporters), REPLACEMENT(d, id));
 	if (generation >= GENERATION_LATE)
 		finding(d, WARNING, "generations", id,
 			"Replica %u uses generation %u of its keys, and 255 is the last.\n%s.",

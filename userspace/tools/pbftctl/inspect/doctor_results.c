@@ -177,8 +177,9 @@ void doctor_results(struct doctor *d)
 	pbft_client_close(client);
 	for_each_replica(id, result.proven)
 		finding(d, PROBLEM, "wrong-results", id,
-			"Replica %u returns wrong results to clients: %u of %u authenticated replies contradict the other replicas' for the same state.\nClients ignore them. It has been broken into, or its database or service is damaged: take it down, and keep its files.",
-			id, max(result.wrong[id], 1u), max(result.compared[id], 1u));
+			"Replica %u returns wrong results to clients: %u of %u authenticated replies contradict the other replicas' for the same state.\nClients ignore them. It has been broken into, or its database or service is damaged: take it down, and keep its files. %s",
+			id, max(result.wrong[id], 1u), max(result.compared[id], 1u),
+			REPLACEMENT(d, id));
 	for_each_replica(id, d->answered & ~result.proven)
 		silent |= (u64)!result.compared[id] << id;
 	if (silent && !rc)
