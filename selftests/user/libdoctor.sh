@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0
 # Additions to libjoined.sh for tests that ask pbftctl doctor, and follow its advice.
 
-# doctor I: ask on machine I. Each finding becomes a line "SEVERITY CODE WHAT ADVICE" of the file
-# found, and $status is the exit status.
+# doctor I: ask on machine I, for $look seconds. Each finding becomes a line "SEVERITY CODE WHAT
+# ADVICE" of the file found, and $status is the exit status.
 doctor()
 {
-	pbftctl doctor "m$1" --time 1 --json >doctor.json 2>doctor.err
+	pbftctl doctor "m$1" --time "${look:-1}" --json >doctor.json 2>doctor.err
 	status=$?
 	sed -n 's/^ *"\(severity\|code\|what\|advice\)": *"\(.*\)",\{0,1\}$/\1 \2/p' doctor.json |
 		sed 's/\\"/"/g' | awk '

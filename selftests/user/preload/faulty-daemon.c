@@ -6,6 +6,7 @@
  *	lose:PORT	every fifth datagram to this UDP port is lost
  *	mtu:BYTES	longer datagrams are lost
  *	delay:MS	the peers' datagrams arrive this late
+ *	version		datagrams have an unknown version of the protocol
  *	no-tcp		outgoing TCP connections fail
  *	rmem-max:BYTES	socket buffers are limited as by net.core.rmem_max without CAP_NET_ADMIN
  */
@@ -19,6 +20,7 @@
 #include <unistd.h>
 
 #define REAL(name)	((typeof(name) *)dlsym(RTLD_NEXT, #name))
+#define VERSION_AT	4	/* the offset of the version in struct pbft_hdr */
 
 /* Return the argument of the fault @name, or NULL if $FAULT names another fault or none. */
 static const char *fault(const char *name)
@@ -52,8 +54,15 @@ static int too_long(const struct msghdr *m)
 	return fault("mtu:") && len > (size_t)atoi(fault("mtu:"));
 }
 
+static void change_version(const struct msghdr *m)
+{
+	if (fault("version") && m->msg_name && m->msg_iovlen && m->msg_iov->iov_len > VERSION_AT)
+		((unsigned char *)m->msg_iov->iov_base)[VERSION_AT] = 99;
+}
+
 ssize_t sendmsg(int fd, const struct msghdr *m, int flags)
 {
+	change_version(m);
 	return too_long(m) ? 0 : REAL(sendmsg)(fd, m, flags);
 }
 
@@ -67,6 +76,7 @@ int sendmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags)
 
 		if (too_long(&messages[i].msg_hdr))
 			continue;
+		change_version(&messages[i].msg_hdr);
 		if (!to || ntohs(to->sin_port) != port || rand_r(&seed) % 5)
 			REAL(sendmmsg)(fd, &messages[i], 1, flags);
 	}

@@ -85,6 +85,11 @@ signed replace replace 3 4 && wait_s=1 submit replace
 check "the standby that lacks the new version is not ready to vote" \
 	logs 4 "version 2 of the service, which this daemon lacks"
 change drop
+halt TERM 4
+run 4 2
+# Doctor names the standby in a finding, and also as long as it has no report from it.
+standby_is_well() { ctl doctor ./db.0 --time 1 >found; [ $? != 1 ] && ! grep -qi 'replica 4' found; }
+check "starting the standby with the advised version cures that" within 120 standby_is_well
 
 halt KILL 3
 for m in 0 1 2; do restart $m 2 3; done

@@ -9,6 +9,9 @@
 # shellcheck source=selftests/user/libdoctor.sh
 . "$USER_TEST/selftests/user/libdoctor.sh"
 
+# only CODE: discard the other findings, which may advise other changes
+only() { grep "^[a-z]* $1 " found >advice; mv advice found; }
+
 # ---- too many machines are wiped before the cluster begins
 
 init_cluster
@@ -44,20 +47,49 @@ stop 3
 run 3
 check "the right time cures that" cured 0 clock
 
-# ---- the generations of a key run out
-
-votes 3 && ctl rotate-key m3 250
-check "doctor warns of the last generations" finds 0 generations 'pbftctl change rekey'
-check "the advised change is accepted" follow_change
-check "it cures that" cured 0 generations
-
-# ---- a replacement that never joins
+# ---- a replacement that does not join
 
 ctl invite "$(machine 4)" --replace 3
 check "doctor reports the change that waits" finds 0 change 'for replica 4'
-grep '^warning change' found >advice && mv advice found
+only change
 check "the advised change withdraws it" follow_change
 check "that cures it" cured 0 change
+join_machine 4
+finds 4 standby 'is a standby' || bail "machine 4 does not stand by"
+stop 4
+
+# ---- a replica forgets the generation of its keys, and the generations run out
+
+votes 3 && ctl rotate-key m3 250
+finds 0 generations || bail "replica 0 does not see the new generation"
+# The replica would learn its generation from f + 1 peers, so all but one must forget it too.
+stop 3 1 2
+rm "$(db 3)/data.mdb"
+for m in 1 2 3; do run $m; done
+check "doctor reports an old generation" finds 0 generation 'Replica 3 .*rotate-key NAME 250 there'
+check "the advised rotation is accepted" within 120 ctl rotate-key m3 250
+check "it cures that" cured 0 generation
+votes 1 2 3
+check "doctor warns of the last generations" finds 0 generations 'pbftctl change rekey'
+only generations
+check "the advised change is accepted" follow_change
+check "it cures that" cured 0 generations
+
+# ---- a standby that has missed that epoch, and another version of the protocol
+
+with_fault no-tcp run 4
+check "doctor reports a daemon that cannot fetch the new epoch" finds 0 member 'Serial = .*TCP'
+stop 4
+run 4
+stop 3
+with_fault version run 3
+check "doctor reports another version of the protocol" finds 0 version 'Replica 3 .*same release'
+stop 3
+run 3
+check "the same release cures that" cured 0 version
+check "an open TCP port has cured the standby" cured 0 member
+check "the standby has the new epoch" grep -qx 'Epoch = 2' "$(db 4)/members/cluster.conf"
+stop 4
 agree forget 4
 
 # ---- another program has taken a replica's port
@@ -90,4 +122,41 @@ with_fault delay:300 run 3
 check "doctor warns of a long delay" finds 0 delay 'change set Timeout=TIME'
 check "the advised change is accepted" follow_change s/TIME/8s/
 check "the longer Timeout cures that" cured 0 delay
+
+# ---- a Timeout that is shorter than the pauses of the machines
+
+view() { pbftctl show m0 --json | sed -n 's/^ *"view": *\([0-9]*\).*/\1/p' | head -n 1; }
+
+# paused COMMAND...: run the command, and meanwhile pause the current primary again and again
+paused()
+{
+	"$@" &
+	asking=$!
+	until gone "$asking"; do
+		now=$(view)
+		primary=$(cat "pid.$((${now:-0} % 4))")
+		kill -STOP "$primary"
+		sleep 0.3
+		kill -CONT "$primary"
+	done
+	wait "$asking"
+}
+
+# The timeout doubles with each view change, so each attempt begins a new epoch.
+changes_views()
+{
+	agree set Timeout=20ms set Heartbeat=50ms rekey 2>warnings && votes 0 1 2 3 &&
+		paused has_finding 0 views 'change set Timeout=TIME'
+}
+
+keeps_view() { before=$(view) && paused lacks_finding 0 views && [ "$(view)" = "$before" ]; }
+
+stop 3
+run 3
+votes 3
+look=2
+check "doctor reports that the views change" within 120 changes_views
+only views
+check "the advised change is accepted" follow_change s/TIME/8s/
+check "the longer Timeout cures that" within 120 keeps_view
 done_testing

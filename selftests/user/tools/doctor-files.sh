@@ -71,7 +71,16 @@ check "doctor reports an edited cluster file" finds 0 cluster-file 'Replica 3 .*
 cp "$(db 1)/members/running.key" m1/r.key
 for m in 2 3; do cp "$(db $m)/members/cluster.conf" m$m/r.conf; done
 check "the advised copies cure all three" well 0
+# Root may write any file, unless it gives up that capability.
+[ "$(id -u)" != 0 ] || sed -i 's/^/setpriv --inh-caps -all --bounding-set -dac_override /' command.1
 check "the daemon starts with the restored key" restart 1
+
+for file in m1/r.key "$(db 1)"; do
+	chmod u-w "$file"
+	check "doctor reports that $file is read-only" finds 0 read-only 'Replica 1 .*mode'
+	chmod u+w "$file"
+	check "its former mode cures that" cured 0 read-only
+done
 
 rm m2/r/journal
 check "doctor reports a deleted journal" finds 0 files-gone 'Replica 2'

@@ -16,6 +16,16 @@ copy()
 		run "$1" && votes "$1"
 }
 
+# follow_invite I: invite machine I as doctor has advised, and let it join
+follow_invite()
+{
+	# shellcheck disable=SC2046 # the words of a command
+	ctl $(advised 'pbftctl invite' | sed "s/pbftctl//; s/MACHINE/$(machine "$1")/") &&
+		join_machine "$1"
+}
+
+export LD_PRELOAD="$USER_TEST/build/bin/fake-hosts.so" FAKE_HOSTS="$dir/hosts"
+: >hosts
 # shellcheck disable=SC2119 # it needs no option
 join_all
 votes 0 1 2 3 || bail "a replica does not vote"
@@ -56,7 +66,10 @@ check "its address cures that" votes 2
 
 # ---- a standby
 
-ctl invite "$(machine 4)"
+ctl invite "standby.test:$port"
+check "doctor reports a name that does not resolve" finds 0 name 'standby.test.*/etc/hosts'
+echo '127.0.0.5 standby.test' >hosts
+check "an entry in the hosts file cures that" cured 0 name
 check "doctor reports a standby that was never started" finds 0 standby 'does not answer by TCP'
 check "the advised change is accepted" follow_change
 check "it cures that" cured 0 standby
@@ -105,12 +118,32 @@ check "doctor on the restored machine says that its key is obsolete" \
 	finds 9 not-member 'not the key of any member.*invite MACHINE --replace'
 check "doctor on a peer advises replacing it" finds 0 '\(setting\|silent\)' 'MACHINE --replace 3'
 stop 9
-# shellcheck disable=SC2046 # the words of a command
-ctl $(advised 'pbftctl invite' | sed "s/pbftctl//; s/MACHINE/$(machine 6)/")
-join_machine 6
+follow_invite 6
 check "the advised replacement votes" votes 6
 check "no voter is silent then" cured 0 '\(setting\|silent\)'
 check "doctor advises forgetting the replaced machine" finds 0 standby 'change forget 4'
 follow_change
 check "nothing is wrong after that" well 0
+
+# ---- a replica that forges results, and then contradicts itself
+
+app put key genuine
+stop 6
+with_fault forge run 6
+export PBFT_KEY=app/client.key
+check "doctor reports a replica that forges results" \
+	finds 0 wrong-results 'Replica 3 .*take it down.*MACHINE --replace 3'
+stop 6
+check "taking it down cures that" cured 0 wrong-results
+unset PBFT_KEY
+evil-replica -c "$(db 6)/members/cluster.conf" -k m6/r.key -s 3 -t views >log.evil 2>&1 &
+echo $! >pid.evil
+pids="$pids $!"
+check "doctor reports a replica that contradicts itself" \
+	finds 0 faulty 'Replica 3 .*take it down.*MACHINE --replace 3'
+stop evil
+follow_invite 7
+check "the advised replacement of that replica votes" votes 7
+finds 0 standby 'change forget 4' && follow_change
+check "nothing is wrong after that replacement" well 0
 done_testing
