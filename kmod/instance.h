@@ -170,11 +170,15 @@ struct pbft_gso_queue {
 	struct pbft_compat_bh_work flush_work;
 };
 
+struct pbft_backlog_queue {
+	struct list_head items;
+	u32 bytes;
+};
+
 /* Messages that a work item sends (tx/backlog.c). */
 struct pbft_backlog {
 	spinlock_t lock;	/* no other lock is taken inside it */
-	struct list_head items;
-	u32 bytes;
+	struct pbft_backlog_queue replicas, clients;
 	struct work_struct work;
 };
 

@@ -6,14 +6,15 @@
  * off for one packet at a time.
  *
  * Later messages that fit the budget overtake them, which the protocol tolerates as it does on any
- * network. So votes do not wait behind bulk data.
+ * network. So votes do not wait behind bulk data. Messages to replicas have a queue of their own,
+ * which is served first, so that replies to clients neither delay nor displace them.
  */
 #include <linux/slab.h>
 #include "backlog.h"
 #include "send.h"
 
-/* Limit on the memory of the waiting messages. Beyond it they are lost, and retransmitted later. */
-#define BACKLOG_BYTES_MAX	(32 * PBFT_MSG_MAX)
+/* Limit on the memory of each queue. Beyond it messages are lost, and retransmitted later. */
+#define BACKLOG_BYTES_MAX	(16 * PBFT_MSG_MAX)
 
 struct backlog_item {
 	struct list_head list;
@@ -27,14 +28,15 @@ static u32 memory_of(const struct pbft_tx *tx)
 
 static bool append(struct pbft_backlog *b, struct backlog_item *item)
 {
+	struct pbft_backlog_queue *q = item->tx.client ? &b->clients : &b->replicas;
 	bool fits;
 
 	spin_lock_bh(&b->lock);
-	fits = b->bytes + memory_of(&item->tx) <= BACKLOG_BYTES_MAX;
+	fits = q->bytes + memory_of(&item->tx) <= BACKLOG_BYTES_MAX;
 	if (fits) {
-		b->bytes += memory_of(&item->tx);
+		q->bytes += memory_of(&item->tx);
 		pbft_buf_get(item->tx.buf);
-		list_add_tail(&item->list, &b->items);
+		list_add_tail(&item->list, &q->items);
 	}
 	spin_unlock_bh(&b->lock);
 	return fits;
@@ -57,13 +59,15 @@ void pbft_backlog_add(struct pbft_instance *inst, const struct pbft_tx *tx)
 
 static struct backlog_item *take(struct pbft_backlog *b)
 {
+	struct pbft_backlog_queue *q;
 	struct backlog_item *item;
 
 	spin_lock_bh(&b->lock);
-	item = list_first_entry_or_null(&b->items, struct backlog_item, list);
+	q = list_empty(&b->replicas.items) ? &b->clients : &b->replicas;
+	item = list_first_entry_or_null(&q->items, struct backlog_item, list);
 	if (item) {
 		list_del(&item->list);
-		b->bytes -= memory_of(&item->tx);
+		q->bytes -= memory_of(&item->tx);
 	}
 	spin_unlock_bh(&b->lock);
 	return item;
@@ -84,7 +88,8 @@ static void backlog_work_fn(struct work_struct *work)
 void pbft_backlog_init(struct pbft_instance *inst)
 {
 	spin_lock_init(&inst->backlog.lock);
-	INIT_LIST_HEAD(&inst->backlog.items);
+	INIT_LIST_HEAD(&inst->backlog.replicas.items);
+	INIT_LIST_HEAD(&inst->backlog.clients.items);
 	INIT_WORK(&inst->backlog.work, backlog_work_fn);
 }
 
