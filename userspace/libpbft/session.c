@@ -19,9 +19,10 @@
 #define CLOCK_END	(1ull << 62)
 /*
  * A session that begins above a number that the replicas have named adds a random amount below this
- * to it. Two clients that are told the same number must not choose the same session.
+ * to it. Two clients that are told the same number must not choose the same session. The amount is
+ * less than a job takes, so that the clock catches up with the sessions.
  */
-#define SPREAD		(1ull << 26)
+#define SPREAD		(1ull << 22)
 
 /*
  * A session number is at least the wall clock plus one of these offsets, and each retry takes the

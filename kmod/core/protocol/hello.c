@@ -60,11 +60,12 @@ static void answer(struct pbft_core *c, const struct pbft_client *cl)
  * restart or a state transfer only the application knows that session. Had we accepted an older
  * one, the client's first request would be STALE, and the client could not send it again.
  *
- * The application may drop a lookup, so each HELLO repeats it, but only for one base timeout.
+ * The application may drop a lookup or be unable to answer yet, so each HELLO repeats it, but only
+ * for one base timeout.
  */
 static bool needs_lookup(struct pbft_core *c, struct pbft_client *cl)
 {
-	if (cl->committed_known || cl->lookup.done || !c->bound || c->fetching)
+	if (cl->committed_known || cl->lookup.done)
 		return false;
 	cl->lookup.since = cl->lookup.since ?: c->now;
 	return pbft_within(c, cl->lookup.since, c->cfg.t_base);
@@ -82,10 +83,31 @@ void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	cl->hello.session = le64_to_cpu(m->session);
 	cl->hello.seq = pkt->head.seq;
-	if (needs_lookup(c, cl))
-		pbft_read_session(c, cl);
-	else
+	if (!needs_lookup(c, cl))
 		answer(c, cl);
+	else if (c->bound && !c->fetching)
+		pbft_read_session(c, cl);
+}
+
+/*
+ * Return the client's newest session in the prepared or committed batches that the application has
+ * yet to execute. After a crash of all replicas these may have executed once already, and they
+ * execute again only after a view change.
+ */
+static u64 newest_in_log(struct pbft_core *c, u32 client)
+{
+	u64 newest = 0;
+
+	for (u64 seq = max(c->executed.seq, c->h) + 1; seq <= c->h + c->cfg.l; seq++) {
+		const struct pbft_slot *s = pbft_slot(c, seq);
+		const struct pbft_batch *b =
+			!s ? NULL : s->cbatch ?: s->p_set ? pbft_slot_body(s, &s->p_d) : NULL;
+
+		for (u32 i = 0; i < pbft_batch_count(b); i++)
+			if (b->items[i].client == client)
+				newest = max(newest, b->items[i].session);
+	}
+	return newest;
 }
 
 void pbft_session_found(struct pbft_core *c, u32 client, const struct pbft_result *res)
@@ -98,7 +120,7 @@ void pbft_session_found(struct pbft_core *c, u32 client, const struct pbft_resul
 	/* An application of an earlier release has no result for this lookup. */
 	if (res && res->len == sizeof(session) && !c->repairing)
 		memcpy(&session, res->data, sizeof(session));
-	cl->lookup.session = le64_to_cpu(session);
+	cl->lookup.session = max(le64_to_cpu(session), newest_in_log(c, client));
 	cl->lookup.done = true;
 	answer(c, cl);
 }

@@ -45,6 +45,23 @@ ok "a client with a correct clock is served" $?
 writes() { python3 -c 'import pbft; print(pbft.Client().range("clock").records[0].version)'; }
 check "each of the two puts has executed once" [ "$(writes)" = 2 ]
 
+# After a crash the databases lack the newest session, which only the journals have.
+crash_all()
+{
+	for n in 0 1 2 3; do kill -9 "$(cat "pid.$n")"; done
+	for n in 0 1 2 3; do within 120 gone "$(cat "pid.$n")" || return; done
+	for n in 0 1 2 3; do run $n; done
+}
+
+after_crashes()
+{
+	for round in 1 2 3; do
+		container "crash.$round" $((31536000 * (round + 1))) app put crash "$round" &&
+			crash_all && container behind 0 app put crash again || return
+	done
+}
+check "a client with a correct clock is served at once after a crash of all replicas" after_crashes
+
 check "an mvcc request from before fork() executes once" timeout 300 \
 	python3 -W ignore "$USER_TEST/selftests/user/clients/fork_clients.py" queued_mvcc
 done_testing
