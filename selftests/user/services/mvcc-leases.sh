@@ -31,6 +31,10 @@ in_turn crash 1 2 3
 check "a lease expires after the backups have crashed in turn" expires
 in_turn stop 0 1 2 3
 check "a lease expires after a rolling restart" expires
+# An earlier release leaves no estimate of the lease clock.
+upgrade() { stop "$1" && rm "$(db "$1")/lease-clock"; }
+in_turn upgrade 0 1 2 3
+check "a lease expires after a rolling upgrade" expires
 agree rekey && votes 0 1 2 3
 check "a lease expires in a new epoch" expires
 

@@ -52,7 +52,9 @@ static void close_client(struct pbft_limit_voter *v)
 void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *announce,
 			    const u8 key[32])
 {
-	*v = (struct pbft_limit_voter){ .announce = announce, .key = key };
+	*v = (struct pbft_limit_voter){
+		.announce = announce, .key = key, .last_batch_at = announce->st->head.time,
+	};
 }
 
 void pbft_limit_voter_end(struct pbft_limit_voter *v)
@@ -366,7 +368,7 @@ static int has_to_tick(struct pbft_limit_voter *v, u64 now)
 	if (need < 0)
 		return need;
 	if (!t->timeout) {
-		v->ticker_fd = pbft_ticker_load(t, st->opts.dir);
+		v->ticker_fd = pbft_ticker_load(t, st->opts.dir, v->last_batch_at);
 		pbft_ticker_begin(t, now, v->announce->backend->timeout, need);
 	}
 	if (now < t->due)

@@ -35,6 +35,7 @@ struct pbft_limit_voter {
 	u64 logged_unable;
 	struct pbft_ticker ticker;
 	int ticker_fd;			/* where @ticker is saved, once it has begun */
+	u64 last_batch_at;		/* the agreed time of the last batch before this start */
 	bool ticked;			/* a tick has just been answered */
 	struct pbft_upgrade upgrade;	/* our proposal of a new service version */
 	/*

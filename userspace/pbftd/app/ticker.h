@@ -48,8 +48,11 @@ u64 pbft_ticker_send(struct pbft_ticker *t, u64 now);
 /* Call when the submitted estimate has been executed. @clock is the resulting lease clock in ms. */
 void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock);
 
-/* ticker_file.c: read @t from the database directory @dir. Return a descriptor to save to, or -1. */
-int pbft_ticker_load(struct pbft_ticker *t, const char *dir);
+/*
+ * ticker_file.c: read @t from the database directory @dir. @last_batch_at is the agreed time of the
+ * database's last batch. Return a descriptor to save to, or -1.
+ */
+int pbft_ticker_load(struct pbft_ticker *t, const char *dir, u64 last_batch_at);
 bool pbft_ticker_save(const struct pbft_ticker *t, int fd);
 
 #endif /* PBFT_PBFTD_APP_TICKER_H */

@@ -3,8 +3,8 @@
  * Carries a voter's estimate of the lease clock across a restart of its daemon or a new epoch. The
  * next run can then tell a short absence from an outage, and neither freezes nor loses its estimate.
  *
- * The file is a hint. It is never flushed and errors are ignored, because without it a daemon only
- * assumes an outage until the other voters show that there was none.
+ * The file is a hint. It is never flushed and errors are ignored, because without it a daemon at
+ * worst assumes an outage until the other voters show that there was none.
  */
 #include <fcntl.h>
 #include <limits.h>
@@ -36,14 +36,20 @@ static struct pbft_digest digest_of(const struct saved *s)
 	return pbft_hash_labelled("pbft ticker 1", s, offsetof(struct saved, digest));
 }
 
-int pbft_ticker_load(struct pbft_ticker *t, const char *dir)
+int pbft_ticker_load(struct pbft_ticker *t, const char *dir, u64 last_batch_at)
 {
 	char path[PATH_MAX];
 	struct pbft_digest digest;
 	struct saved s;
 	int fd;
 
-	*t = (struct pbft_ticker){ 0 };
+	/*
+	 * An earlier release leaves no file. If it executed a batch since the machine booted, it was
+	 * served at that time.
+	 */
+	*t = (struct pbft_ticker){
+		.served_at = last_batch_at - origin() <= now_ns() ? last_batch_at - origin() : 0,
+	};
 	snprintf(path, sizeof(path), "%s/" PBFT_LEASE_CLOCK_FILE, dir);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (fd < 0 || pread(fd, &s, sizeof(s), 0) != sizeof(s))
