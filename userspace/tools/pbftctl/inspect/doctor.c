@@ -85,7 +85,7 @@ static void whole_cluster(struct doctor *d)
 		return;
 	if (h->weight_taking_part < h->weight_quorum)
 		finding(d, PROBLEM, "quorum", WHOLE_CLUSTER,
-			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of %s.",
+			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of %s. If their disks are lost, make a new cluster from a snapshot of this replica, with \"pbftctl snapshot save\" and \"pbftctl init --from\".",
 			REPLICAS(missing), h->weight_quorum - h->weight_taking_part,
 			pbft_weighted(v) ? "their weight" : "them");
 	else if (!d->split)
@@ -230,8 +230,13 @@ static void print_last_error(const struct command *cmd, const char *name)
 	u8 *data;
 
 	snprintf(path, sizeof(path), "%s/" PBFT_LAST_ERROR_FILE, database_path(name));
-	if (read_activity(name, &a) || pbft_file_read(path, 4096, &data, &len))
+	if (read_activity(name, &a))
 		return;
+	if (pbft_file_read(path, 4096, &data, &len)) {
+		if (!access(database_path(name), F_OK))
+			failed(cmd, "the replica's daemon does not run, and has left no error: start it with systemctl, or with the command that pbftctl join has printed");
+		return;
+	}
 	failed(cmd, "the replica's daemon has ended with an error: %s",
 	       pbft_health_text(text, (char *)data, min(len, sizeof(text) - 1)));
 	free(data);

@@ -165,7 +165,7 @@ void doctor_activity(struct doctor *d, const struct pbft_activity *a)
 			duration_text(age).s);
 	if (no_tcp && a->kind == PBFT_STANDS_BY)
 		finding(d, WARNING, "tcp", a->self,
-			"This standby does not reach %s by TCP.\nStart the daemon there, or open its port in the firewall.",
+			"This standby does not reach %s by TCP.\nStart the daemon there, or open its port in the firewall. If those machines have been replaced, this bundle is obsolete: invite this machine again.",
 			REPLICAS(no_tcp));
 	if (a->kind == PBFT_STANDS_BY)
 		doctor_standby_reads(d, a->self, &a->report);

@@ -62,13 +62,15 @@ static void other_epoch(struct doctor *d, u32 id, u32 theirs)
 __attribute__((format(printf, 3, 4)))
 static void report_silent(struct doctor *d, u32 id, const char *fmt, ...)
 {
+	const struct pbft_health *h = &d->v->health;
 	char how[256], replace[sizeof(REPLACE) + 8] = "";
 	va_list ap;
 
 	va_start(ap, fmt);
 	vsnprintf(how, sizeof(how), fmt, ap);
 	va_end(ap);
-	if (d->admins)
+	/* A replacement is a change of the membership, which needs a quorum. */
+	if (d->admins && h->weight_taking_part >= h->weight_quorum)
 		snprintf(replace, sizeof(replace), " " REPLACE, id);
 	finding(d, PROBLEM, "silent", id,
 		"Replica %u at %s %s.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.%s",

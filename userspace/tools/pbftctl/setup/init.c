@@ -240,7 +240,7 @@ static void report(const struct init *in)
 		bundle_name(name, in->machine[i].endpoint);
 		printf("  %s\n", in_dir(in, name));
 	}
-	printf("The cluster begins when all have joined. Then delete these bundles.\n");
+	printf("The cluster begins when all have joined. Then delete the copies of these bundles.\n");
 	printf("Clients join with %s.\n", in_dir(in, CLIENTS_BUNDLE));
 	printf("Keep %s safe: it controls the cluster.\n", in_dir(in, "admin.key"));
 }
