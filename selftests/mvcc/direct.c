@@ -26,7 +26,8 @@ struct direct direct;
 struct pbft_mvcc_response *direct_response;
 
 static struct pbft_cluster cluster;
-static struct pbft_transport transport;
+static u64 shared_uses;
+static struct pbft_transport transport = { .guard.shared_uses = &shared_uses };
 static struct pbft_client client;
 static struct pbft_voters voters;
 static struct pbft_ticker ticker[VOTERS];

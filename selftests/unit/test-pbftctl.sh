@@ -98,13 +98,14 @@ mkdir part && : >part/replica-2.key
 run 1 genconf --replica $reps --keys part && [ "$(ls part)" = replica-2.key ]
 ok "genconf that fails leaves no keys behind" $?
 run 1 genconf --replica ${reps%,*} --keys none && [ ! -e none ] &&
-	line_is err "pbftctl genconf: the new cluster file:1: the number of replicas must be from 4 to 64"
+	line_is err "pbftctl genconf: the number of replicas must be from 4 to 64, and is 3: a Byzantine fault needs four machines; with --set FaultModel=crash, three tolerate a crash"
 ok "genconf refuses a cluster of three replicas" $?
+hint='a setting is written like Timeout=500ms, and man 5 pbft-cluster lists them'
 run 1 genconf --replica $reps --keys none --set Windov=3 && [ ! -e none ] &&
-	line_is err "pbftctl genconf: the new cluster file:3: unknown key Windov in [Cluster]"
+	line_is err "pbftctl genconf: --set Windov=3: unknown key Windov in [Cluster]; $hint"
 ok "genconf refuses an unknown key in --set" $?
 run 1 genconf --replica $reps --keys none --set Mac=md5 && [ ! -e none ] &&
-	line_is err "pbftctl genconf: the new cluster file:3: Mac = md5: neither siphash128 nor hmac(...), cmac(...) or blake2..."
+	line_is err "pbftctl genconf: --set Mac=md5: Mac = md5: neither siphash128 nor hmac(...), cmac(...) or blake2...; $hint"
 ok "genconf refuses an unknown MAC algorithm" $?
 run 0 genconf --replica $reps --keys cmac --set "Mac=cmac(aes)" &&
 	line_is err "pbftctl genconf: warning: only replicas in the kernel may have Mac = cmac(aes); clients and userspace replicas support only siphash128 and hmac(sha256)" &&

@@ -73,7 +73,7 @@ static const struct {
 	  "0123456789012345678901234567890123456789012345678901234567890123456789012345678901234567890123456789\n",
 	  "f:3: this line is longer than 199 bytes" },
 	/* unknown, repeated and empty keys */
-	{ HEAD "id = 8\n", "f:3: unknown key id in [Cluster]" },
+	{ HEAD "id = 8\n", "f:3: unknown key id in [Cluster]: write it as Id" },
 	{ HEAD "Endpoint = 10.0.0.1:1\n", "f:3: unknown key Endpoint in [Cluster]" },
 	{ C100 "Endpoint = 10.0.0.1:1\n", "f:4: unknown key Endpoint in [Client]" },
 	{ HEAD "Id = 8\n", "f:3: Id appears twice in this [Cluster]" },
