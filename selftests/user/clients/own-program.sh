@@ -68,9 +68,9 @@ exported $lib/libpbft.a >now
 sed 's/@.*//' symbols >names
 check "the static library exports the same functions as the shared one" diff names now
 check "each exported function is in a manual page" documented
-check "the library's only variables are the caches of two algorithms and of host names" \
+check "the library's only variables record what libcrypto offers, and cache host names" \
 	[ "$(variables | awk '{ print $NF }' | sort | paste -sd ' ')" = \
-	'gcm resolver siphash' ]
+	'found gcm missing reported resolver' ]
 for header in client.h cluster.h key.h kv.h open.h; do
 	check "pbft/$header compiles by itself" alone $header
 done

@@ -23,8 +23,8 @@ contained()
 # run_contained I PREFIX: start machine I in a new namespace, by a shell with this prefix
 run_contained()
 {
-	pbftctl join "$(bundle "$1")" --userspace --dir "m$1" >line || bail "machine $1 cannot join"
-	unshare -pf --kill-child sh -c "$2 $(cat line) --journal-size 16M; exit" >"log.$1" 2>&1 &
+	pbftctl join "$(bundle "$1")" --userspace --dir "m$1" >"command.$1" || bail "machine $1 cannot join"
+	unshare -pf --kill-child sh -c "$2 $(cat "command.$1") --journal-size 16M; exit" >"log.$1" 2>&1 &
 	containers="$containers $!"
 }
 
