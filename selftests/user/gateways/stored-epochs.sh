@@ -50,6 +50,8 @@ for old in 0 1 2 3; do
 	{ ctl invite "$(machine $((old + 4)))" --replace "$(machine $old)" &&
 		join_machine $((old + 4)) && votes $((old + 4)) &&
 		ctl wait "$(db $old)" --released --timeout 120; } || bail "machine $old is not replaced"
+	# An idle gateway asks every few seconds, so it needs one machine of its epoch for that long.
+	[ $old != 3 ] || { stored pbft-etcd '[4-7]' && stored pbft-redis '[4-7]'; }
 	stop $old
 done
 check "the gateways follow while all machines are replaced" both_store 7
