@@ -30,10 +30,10 @@ struct pbft_known_peer {
 	u64 nv_sent;		/* when we last resent the NEW-VIEW to the peer */
 	struct pbft_budget answers;	/* rate limit on our responses to the peer: ratelimit.c */
 	u64 heard;		/* when we last received a message from the peer */
-	u8 key_id;		/* the key generation that the peer is using */
 	u64 view;		/* the view in the peer's last STATUS */
 	/* The cluster settings in the peer's last STATUS: see config_check.c. */
 	u32 settings;
+	u8 key_id;		/* the key generation that the peer is using */
 	bool mute;		/* the peer reports that it has lost its votes and does not vote */
 	bool leaving;		/* the peer has announced that it is stopping */
 	/* The peer accepts votes that are sent before they are durable: see early_vote.c. */
