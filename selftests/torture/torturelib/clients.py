@@ -57,10 +57,10 @@ class RegisteredClient:
     def __init__(self, number: int, key: int, logged: bool, remote: bool = False) -> None:
         # Load the built library, so that the package finds it by soname.
         ctypes.CDLL(str(LIBRARY))
-        self._files = private_conf(f"client-{number}"), f"keys/client-{key}.key"
+        self.files = private_conf(f"client-{number}"), f"keys/client-{key}.key"
         self._logged, self._remote = logged, remote
         with another_machine(f"client-{number}") if remote else contextlib.nullcontext():
-            self.pbft = pbft.Client(*self._files, timeout=TIMEOUT)
+            self.pbft = pbft.Client(*self.files, timeout=TIMEOUT)
 
     @contextlib.contextmanager
     def _answered(self) -> Iterator[None]:
@@ -72,7 +72,7 @@ class RegisteredClient:
             # Replicas that have all just started may give the id to another machine.
             if not self._remote:
                 raise
-            self.pbft, self._remote = pbft.Client(*self._files, timeout=TIMEOUT), False
+            self.pbft, self._remote = pbft.Client(*self.files, timeout=TIMEOUT), False
             raise Unknown(error) from None
 
     def put(self, key: str, value: bytes) -> None:

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0
 """Checks that leases expire as soon as Documentation/develop/mvcc.rst says."""
+import re
 import time
 from collections.abc import Callable
+from pathlib import Path
 
 import pbft
 
@@ -13,6 +15,7 @@ from .workloads import Workload
 TTL = 2
 LATE = 1.0              # seconds that a lease may outlive its TTL
 RESTART = 0.25          # what a restart of a voter may add to that
+EPOCH = 1.0             # what a new epoch may add
 PAUSE = 0.35            # a longer time without an answer is a pause in service
 GRACE = 10              # leases do not age for so many times Timeout after an outage
 
@@ -32,6 +35,9 @@ class Lateness:
 
     def restarted(self, voters: int) -> None:
         self._age -= RESTART * voters
+
+    def new_epochs(self, count: int) -> None:
+        self._age -= EPOCH * count
 
     def served(self, now: float, lossy: bool) -> None:
         """Record that an ordered operation was answered."""
@@ -58,7 +64,8 @@ class Expiry(Workload):
         super().__init__("expiry", client, cluster.plan)
         self._pbft, self._cluster, self._log = client.pbft, cluster, log
         self._lateness = Lateness(cluster.timeout)
-        self._lease = self._starts = 0
+        self._conf = Path(client.files[0])
+        self._lease = self._starts = self._epoch = 0
 
     def pause(self) -> float:
         return 2 * self.interval
@@ -81,6 +88,10 @@ class Expiry(Workload):
         starts = self._cluster.starts()
         lateness.restarted(starts - self._starts)
         self._starts = starts
+        # The client rewrites its cluster file in each new epoch.
+        epoch = int(re.findall(r"(?m)^Epoch = (\d+)", self._conf.read_text())[0])
+        lateness.new_epochs(epoch - (self._epoch or epoch))
+        self._epoch = epoch
         if self._lease and self._pbft.lease_status(self._lease):
             lateness.exists(self._lease)
             return

@@ -24,8 +24,7 @@ class Jobs(Workload):
     """Each job is a run of pbft-kv that puts a new key, so a key's version counts executions."""
 
     def __init__(self, plan: Plan) -> None:
-        self._reader = RegisteredClient(JOB_CLIENT, ADMIN_CLIENT, logged=False)
-        super().__init__("jobs", self._reader, plan)
+        super().__init__("jobs", RegisteredClient(JOB_CLIENT, ADMIN_CLIENT, logged=False), plan)
         self.interval *= 2
         self.running = threading.Lock()         # held while a job runs, or while none may
         self._faults = injector.create(Path("job.inject"))
@@ -57,11 +56,13 @@ class Jobs(Workload):
         self._acknowledged.add(key.encode())
 
     def verify(self) -> None:
+        # Open a new client, because an idle one knows no machine once all have been replaced.
+        reader = pbft.Client(self._conf, f"keys/client-{JOB_CLIENT}.key", timeout=TIMEOUT)
         while True:
             try:
                 # The workload "records" writes each of its keys once, too.
                 records = [record for prefix in (PREFIX, "record-") for record in
-                           self._reader.pbft.range(prefix, prefix=True, keys_only=True)]
+                           reader.range(prefix, prefix=True, keys_only=True)]
                 break
             except pbft.Timeout:
                 time.sleep(self.interval)
