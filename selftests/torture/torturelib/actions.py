@@ -135,8 +135,9 @@ def membership(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> 
         monitor.settle()
         change(monitor, lambda members: None if members.standbys else ["remove", str(count)])
     elif kind == "set":
-        setting = rng.choice(("CheckpointInterval=2", "BatchMax=2", "Pipeline=1", "Mtu=1024",
-                              "Mac=hmac(sha256)", "InlineMax=100"))
+        interval = 8 if INIT in monitor.cluster.plan else 2     # a window has at most 32 of them
+        setting = rng.choice((f"CheckpointInterval={interval}", "BatchMax=2", "Pipeline=1",
+                              "Mtu=1024", "Mac=hmac(sha256)", "InlineMax=100"))
         change(monitor, lambda _: ["set", setting])
     elif kind == "client":
         number = rng.randrange(1000, 10**6)

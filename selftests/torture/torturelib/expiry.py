@@ -89,7 +89,7 @@ class Expiry(Workload):
         lateness.restarted(starts - self._starts)
         self._starts = starts
         # The client rewrites its cluster file in each new epoch.
-        epoch = int(re.findall(r"(?m)^Epoch = (\d+)", self._conf.read_text())[0])
+        epoch = max(map(int, re.findall(r"(?m)^Epoch = (\d+)", self._conf.read_text())), default=1)
         lateness.new_epochs(epoch - (self._epoch or epoch))
         self._epoch = epoch
         if self._lease and self._pbft.lease_status(self._lease):
