@@ -207,7 +207,7 @@ static void send_reply(struct fake *fk, u32 replica,
 	struct fake_replica *r = &fk->r[replica];
 	u32 len = 0;
 
-	if (r->way & (FAKE_SILENT | FAKE_REPLACED))
+	if (r->way & (FAKE_SILENT | FAKE_REPLACED) || r->hello_session < r->stray)
 		return;
 	if (r->way & FAKE_GARBAGE)
 		noise(fk, replica);
@@ -386,7 +386,7 @@ static void take_hello(struct fake *fk, u32 replica, const struct pbft_hello *m,
 	u8 msg[sizeof(ack) + PBFT_MAC_LEN] __aligned(8);
 	struct fake_replica *r = &fk->r[replica];
 
-	bool replaced = r->way & FAKE_REPLACED ||
+	bool replaced = r->way & FAKE_REPLACED || le64_to_cpu(m->session) < r->stray ||
 			(fk->refuse_older && le64_to_cpu(m->session) < fk->session);
 
 	if (!pbft_mac_ok(&r->rx, m, head->len, (const u8 *)m + head->len)) {

@@ -49,6 +49,7 @@ struct fake_replica {
 	/* Set by the test, to control how this replica behaves. */
 	unsigned int way;	/* bits of enum fake_way */
 	u64 view;
+	u64 stray;		/* the session of another program's HELLO, which only it has seen */
 	u64 names;		/* the session that its refusals of a HELLO name; 0: none */
 	u8 key_id;
 	/* Numbers of incoming HELLOs, and of other incoming datagrams, to drop. */

@@ -199,6 +199,8 @@ struct pbft_client {
 	u64 hello_first_sent;		/* when the last HELLO was first sent */
 	/* Bitmap of the replicas that know a newer session of this client. */
 	u64 replaced;
+	u64 accepted;		/* bitmap of the replicas that have accepted the last HELLO */
+	u64 hello_floor;	/* the next HELLO carries at least this session number */
 	/* The subset of @replaced that also reports our client id as leased to another machine. */
 	u64 busy;
 	/*
@@ -352,6 +354,8 @@ void pbft_client_restart(struct pbft_client *c, u64 now);
  * is in flight, or else fail all operations with -ESTALE.
  */
 void pbft_client_refused(struct pbft_client *c, u64 now);
+/* Call after each HELLO-ACK: prepare to win back the few replicas that know a newer session. */
+void pbft_client_outbid(struct pbft_client *c);
 /* Fail all operations with -ESTALE, because a newer session has replaced ours. */
 void pbft_client_end_stale(struct pbft_client *c);
 

@@ -501,6 +501,8 @@ static void on_replaced(struct pbft_client *c, const struct pbft_head *head, u64
 	c->busy |= (u64)(head->seq == PBFT_HELLO_BUSY) << head->sender;
 	if (pbft_has_honest(&c->voters, c->replaced))
 		pbft_client_refused(c, now);
+	else
+		pbft_client_outbid(c);
 }
 
 static bool handle_hello_ack(struct pbft_client *c,

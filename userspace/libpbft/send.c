@@ -284,6 +284,7 @@ void pbft_client_hello(struct pbft_client *c, u64 to)
 	 */
 	c->replaced = 0;
 	c->busy = 0;
+	c->accepted = 0;
 	send_hello(c, to);
 	c->hello_first_sent = c->hello_sent;
 	if (to == all_replicas(c))

@@ -85,6 +85,7 @@ void pbft_client_restart(struct pbft_client *c, u64 now)
 		reset_slot(c, &c->reads[i]);
 	c->first_unsent = c->oldest;
 	c->flight = 0;
+	c->hello_floor = 0;
 	pbft_client_hold(c, now);
 	pbft_client_hello(c, c->hello_wait);
 }
@@ -114,6 +115,18 @@ static u64 known_session(const struct pbft_client *c)
 	for (u32 i = 0; i < c->n; i++)
 		known[i] = c->peers[i].known_session;
 	return pbft_honest_bound(&c->voters, c->replaced, known);
+}
+
+/*
+ * Another user of the key may have tried our id, reached only a few replicas, and moved on. Those
+ * send us no replies, which stalls us as soon as one more replica fails. If f + 1 replicas accept
+ * the same HELLO, no quorum has accepted that user, so let our next HELLO be newer than its one.
+ * The session of our requests does not change.
+ */
+void pbft_client_outbid(struct pbft_client *c)
+{
+	if (c->sub.enabled && c->replaced && pbft_has_survivor(&c->voters, c->accepted))
+		c->hello_floor = clock_ns(CLOCK_REALTIME) % CLOCK_END;
 }
 
 void pbft_client_refused(struct pbft_client *c, u64 now)

@@ -151,6 +151,8 @@ bool pbft_subclient_move(struct pbft_client *c, u64 now)
 		c->sub.tried = !c->sub.index;
 		c->sub.must_share = true;
 	}
+	/* Some replicas may have granted us the id, which its real holder needs. */
+	pbft_client_last_hello(c);
 	if (lock_next_index(c)) {
 		pbft_client_new_session(c, now);
 	} else {

@@ -254,6 +254,8 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 void pbft_client_hello_acked(struct pbft_client *c, u32 replica, u64 now)
 {
 	c->hello_wait &= ~(1ull << replica);
+	c->accepted |= BIT_ULL(replica);
+	pbft_client_outbid(c);
 	if (pbft_is_quorum(&c->voters, client_accepted_by(c)))
 		c->sub.unconfirmed = false;
 	if (!c->newest && pbft_has_survivor(&c->voters, client_accepted_by(c))) {

@@ -296,7 +296,8 @@ static void unlink_hello(struct pbft_client *c)
 
 void pbft_transport_next_hello(struct pbft_client *c)
 {
-	u64 next = max(c->hello_session + 1, c->session);
+	const u64 least = max(c->session, c->hello_floor);
+	u64 next = max(c->hello_session + 1, least);
 	struct pbft_transport *t = c->transport;
 	struct pbft_client **at;
 

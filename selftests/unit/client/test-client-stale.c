@@ -377,6 +377,19 @@ static void test_begun(void)
 	}
 }
 
+static void test_stray_hello(void)
+{
+	start();
+	fk.cluster.cfg.read_only = true;
+	ok(do_op("a"), "a session has begun with all replicas");
+	passed_ms += 1000;
+	fk.r[1].stray = clock_ns(CLOCK_REALTIME);
+	fk.r[2].way = FAKE_SILENT;
+	ok(do_op("b") && fk.executed == 2,
+	   "a client wins back a replica that alone has seen a newer HELLO");
+	finish();
+}
+
 static void test_close(void)
 {
 	start();
@@ -411,6 +424,7 @@ int main(void)
 	test_named();
 	test_slow_refusals();
 	test_begun();
+	test_stray_hello();
 	test_close();
 	test_idle();
 	return done_testing();
