@@ -23,6 +23,7 @@ class Pipeline(Workload):
 
     def __init__(self, number: int, plan: Plan) -> None:
         super().__init__("pipeline", RegisteredClient(number, number, logged=False), plan)
+        self._number = number
         self._arguments = private_conf("pipeline"), f"keys/client-{number + 1}.key"
         self._loop = asyncio.new_event_loop()
         self._async: Optional[pbft.AsyncClient] = None
@@ -79,5 +80,7 @@ class Pipeline(Workload):
         self._loop.run_until_complete(self._burst())
 
     def verify(self) -> None:
+        # Open a new client, because an idle one knows no machine once all have been replaced.
+        self.client = RegisteredClient(self._number, self._number, logged=False)
         for key in KEYS:
             self._check(key, self.read(key))
