@@ -17,7 +17,7 @@ from .common import CLIENT_HOST, PROGRAMS
 from .injector import ALWAYS
 from .machine import Machine
 from .monitor import Monitor
-from .plan import Episode
+from .plan import INIT, Episode
 
 YEAR = 365 * 86400
 # A replica of the old release counts as faulty if it was away for 30 seconds or more. The others
@@ -115,6 +115,10 @@ class Faults:
         # arrive whole under heavy loss. So use less loss there.
         large = "full-store" in self.cluster.plan
         share = self.rng.choice((0.02, 0.05) if large else (0.02, 0.1, 0.2))
+        # Beside a failed voter, each batch needs every message of the others. With the default
+        # timeouts and a fifth of the packets lost, an operation can then take minutes.
+        if INIT in self.cluster.plan and self.impaired:
+            share = min(share, 0.1)
         self.monitor.log(f"{share:.0%} of all packets are lost")
         hosts = [CLIENT_HOST, *(machine.host for machine in self.cluster.machines)]
         self.cluster.network.add_loss([(a, b) for a in hosts for b in hosts if a != b], share)
