@@ -16,23 +16,50 @@ KDIR ?= $(firstword $(wildcard $(B)/vm/kernels/$(KVER)/lib/modules/$(KVER)/build
 WARN := -Wall -Wextra -Wshadow -Wmissing-prototypes -Wstrict-prototypes \
 	-Wno-unused-parameter -Wno-address-of-packed-member $(if $(WERROR),-Werror)
 OPT ?= -O2 -g
+libnl-cflags := $(shell pkg-config --cflags libnl-genl-3.0 2>/dev/null || \
+	echo -I/usr/include/libnl3)
 CFLAGS_ALL = -std=gnu11 $(OPT) $(WARN) -D_GNU_SOURCE -fno-strict-aliasing \
-	-Iuserspace/include -Iuapi -Ikmod -Iuserspace $(CFLAGS)
+	-Iuserspace/include -Iuapi -Ikmod -Iuserspace $(libnl-cflags) $(CFLAGS)
 
-# To add a program: progs += NAME, NAME-src := sources, NAME-lib := libraries. Each directory
-# has its own build.mk next to its sources.
 PREFIX ?= /usr/local
 LIBDIR ?= $(PREFIX)/lib
-progs :=
 # The programs that `make install` copies. A build.mk adds its own with installed-progs += NAME.
 installed-progs := pbftctl pbftd pbft-kv pbft-bench
-core-src := $(wildcard kmod/core/*.c kmod/core/*/*.c)
-module-src := $(filter-out $(core-src),$(wildcard kmod/*.c kmod/*/*.c))
+
+# $(call c-files,DIRECTORIES) lists the C files in and below these directories.
+c-files = $(sort $(foreach d,$(wildcard $(1:=/*)),$(filter %.c,$(d)) $(call c-files,$(d))))
+core-src := $(call c-files,kmod/core)
+module-src := $(filter-out $(core-src),$(call c-files,kmod))
+internal-src := $(core-src) $(filter-out userspace/tools/% userspace/gateway/%, \
+	$(call c-files,kmod/shared userspace))
+
+# $(call archive,FILE,OBJECTS) defines a thin archive, from which the linker takes only the objects
+# that a program needs. FILE.list records them, so that deleting a source rebuilds the archive.
+define archive
+$(1): $(2) $(if $(filter-out $(2),$(file <$(1).list))$(filter-out $(file <$(1).list),$(2)),FORCE)
+	@mkdir -p $$(@D) && rm -f $$@
+	@$$(AR) qcsDT $$@ $(2)
+	@echo $(2) >$$@.list
+-include $(wildcard $(2:.o=.d))
+endef
+objects = $(patsubst %.c,$(B)/obj/%.o,$(1))
+$(eval $(call archive,$(B)/lib/internal.a,$(call objects,$(internal-src))))
+$(eval $(call archive,$(B)/lib/cli.a,$(call objects,$(call c-files,userspace/lib/cli userspace/lib/util))))
+
+# To add a program, write progs += NAME and NAME-src = SOURCES in the build.mk next to its sources.
+# NAME-lib is what it is linked with. The default, $(testing), suits a test. Our own programs use
+# $(internal), or $(public) if they may call only what libpbft exports, like any application.
+progs :=
+system-libs := -Wl,--as-needed -llmdb -lseccomp -ljson-c -lcrypto -linih -lblkid -lnl-genl-3 -lnl-3 \
+	-lpthread -lm
+internal := $(B)/lib/internal.a $(system-libs)
+public := $(B)/lib/cli.a $(B)/lib/libpbft.a $(system-libs)
+testing := $(B)/lib/testing.a $(internal)
 include $(wildcard userspace/*/build.mk selftests/*/build.mk scripts/*/build.mk)
 include scripts/packaging/install.mk
 
 .PHONY: all userspace modules check check-all quick try demo sim install uninstall modules_install \
-	dkms-install deps clean help
+	dkms-install deps clean help FORCE
 .DEFAULT_GOAL := all
 
 all: userspace modules test-modules
@@ -134,10 +161,19 @@ demo:
 	$(MAKE) -s -j$(shell nproc) all
 	scripts/demo
 
+# A test replaces the function F by defining __wrap_F. This finds all such functions in its own
+# objects and in the helpers that those use, and writes the linker's options to $(wraps).
+wraps = $(B)/obj/$(@F).wraps
+find-wraps = $(CC) -r -nostdlib -o$(wraps).o $(filter %.o %/testing.a,$^) && \
+	nm $(wraps).o | sed -n 's/.* [TW] __wrap_/-Wl,--wrap=/p' >$(wraps) && rm $(wraps).o
+is-test = $(filter %/testing.a,$^)
+
 define prog-rules
-$(B)/bin/$(1): $$(patsubst %.c,$(B)/obj/%.o,$$($(1)-src))
+$(1)-lib ?= $$(testing)
+$(B)/bin/$(1): $$(call objects,$$($(1)-src)) $$(filter %.a,$$($(1)-lib))
 	@mkdir -p $$(@D)
-	$$(CC) $$(CFLAGS_ALL) $$(LDFLAGS) -o $$@ $$^ $$($(1)-lib)
+	@$$(if $$(is-test),$$(find-wraps))
+	$$(CC) $$(CFLAGS_ALL) $$(LDFLAGS) -o $$@ $$(filter %.o,$$^) $$($(1)-lib) $$(if $$(is-test),@$$(wraps))
 userspace: $(B)/bin/$(1)
 endef
 $(foreach p,$(progs),$(eval $(call prog-rules,$(p))))

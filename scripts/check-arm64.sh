@@ -62,7 +62,7 @@ build()
 {
 	libraries=$root/usr/lib/aarch64-linux-gnu
 	make -s -j"$(nproc)" B="$B/arm64" WERROR=1 CC="${cross}gcc --sysroot=$root" \
-		OBJCOPY="${cross}objcopy" libnl-cflags="-I$root/usr/include/libnl3" \
+		AR="${cross}ar" OBJCOPY="${cross}objcopy" libnl-cflags="-I$root/usr/include/libnl3" \
 		LDFLAGS="-L$libraries -Wl,-rpath-link,$libraries:$root/lib/aarch64-linux-gnu" \
 		installed kselftest-programs &&
 		make -s -j"$(nproc)" B="$B/arm64" KVER="$kernel" \

@@ -3,36 +3,16 @@
 
 bench := selftests/bench
 
-progs += bench-insn
-bench-insn-src = $(bench)/insn.c $(bench)/insn-count.c userspace/lib/crypto/hash.c $(core-src)
-bench-comma := ,
-bench-insn-lib = -lcrypto $(addprefix -Wl$(bench-comma)--wrap=,malloc calloc memcpy memmove \
-	memset memcmp pbft_hash)
-
-progs += bench-mac
-bench-mac-src = $(bench)/mac.c $(libpbft-client-src)
-bench-mac-lib = $(libpbft-client-lib)
-
-progs += bench-norep
+progs += $(addprefix bench-,insn mac norep spin checkpoint fill)
+bench-insn-src = $(bench)/insn.c $(bench)/insn-count.c
+bench-mac-src = $(bench)/mac.c
 bench-norep-src = $(bench)/norep.c $(bench)/result.c userspace/tools/bench/hist.c
-bench-norep-lib = -lm
-
-progs += bench-spin
 bench-spin-src = $(bench)/spin.c $(bench)/result.c userspace/tools/bench/hist.c
-bench-spin-lib = -lm
-
-progs += bench-checkpoint
-bench-checkpoint-src = $(bench)/checkpoint.c $(pbftd-store-src) $(libpbft-client-src)
-bench-checkpoint-lib = $(pbftd-store-lib) $(libpbft-client-lib)
-
-progs += bench-fill
-bench-fill-src = $(bench)/fill.c $(pbftd-store-src) $(libpbft-client-src)
-bench-fill-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+bench-checkpoint-src = $(bench)/checkpoint.c
+bench-fill-src = $(bench)/fill.c
 
 progs += bench-digest
-bench-digest-src = $(bench)/digest.c userspace/store/tree/lthash.c \
-	$(addprefix userspace/lib/crypto/,algorithms.c hash.c provider.c)
-bench-digest-lib = -lcrypto -llmdb
+bench-digest-src = $(bench)/digest.c
 
 # Measure how the cost of a put depends on the number of keys. ARGS holds options for keys.py.
 .PHONY: bench-keys

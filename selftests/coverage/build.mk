@@ -14,12 +14,8 @@ coverage-replays := wire frag step
 coverage-own := selftests/coverage/replay.c
 coverage-progs := pbft-sim pbft-scenario $(COVERAGE_UNITS) $(coverage-replays:%=cover-%)
 progs += $(coverage-replays:%=cover-%)
-cover-wire-src = $(coverage-own) selftests/fuzz/targets/fuzz-wire.c $(fuzz-wire-src)
-cover-frag-src = $(coverage-own) selftests/fuzz/targets/fuzz-frag.c $(fuzz-frag-src)
-cover-step-src = $(coverage-own) selftests/fuzz/targets/fuzz-step.c $(fuzz-step-src)
-cover-wire-lib = -fsanitize=address $(fuzz-wire-lib)
-cover-frag-lib = -fsanitize=address $(fuzz-frag-lib)
-cover-step-lib = -fsanitize=address $(fuzz-step-lib)
+$(foreach t,$(coverage-replays),$(eval cover-$(t)-src = $(coverage-own) $$(call fuzz-src,$(t))) \
+	$(eval cover-$(t)-lib = -fsanitize=address $$(fuzz-$(t)-lib) $(internal)))
 
 $(foreach f,$(core-src),$(eval $(f:.c=)-cflags += --coverage))
 LDFLAGS += --coverage

@@ -10,57 +10,42 @@ FUZZ_SAN := address,undefined
 FUZZ_CFLAGS = $(filter-out -O2,$(CFLAGS_ALL)) -O1 -fno-omit-frame-pointer \
 	-fsanitize=fuzzer-no-link,$(FUZZ_SAN) -fno-sanitize-recover=all
 
-fuzz-comma := ,
 fuzz-dir := selftests/fuzz
-fuzz-common := $(addprefix $(fuzz-dir)/lib/,common.c)
-fuzz-world := $(addprefix $(fuzz-dir)/lib/,hash.c touch.c world.c message.c \
-	message-batch.c message-vc.c)
-fuzz-progs := wire crypt frag step client config kv keys db xfer members open mvcc etcd
-fuzz-wire-src := $(fuzz-common) $(fuzz-world) $(addprefix kmod/core/,base/wire.c base/digest.c base/newview_decide.c base/quorum.c)
-fuzz-frag-src := $(fuzz-common) $(fuzz-dir)/lib/hash.c \
-	$(addprefix kmod/core/,base/wire.c base/frag.c)
-fuzz-step-src := $(fuzz-common) $(fuzz-world) $(core-src) \
-	$(addprefix $(fuzz-dir)/lib/,step-app.c step-check.c alloc.c)
-fuzz-step-lib := -Wl,--wrap=malloc,--wrap=calloc
+fuzz-progs := $(patsubst $(fuzz-dir)/targets/fuzz-%.c,%,$(wildcard $(fuzz-dir)/targets/fuzz-*.c))
+fuzz-objects = $(patsubst %.c,$(FUZZ_B)/obj/%.o,$(1))
+$(eval $(call archive,$(FUZZ_B)/internal.a,$(call fuzz-objects,$(internal-src))))
 
-fuzz-client-src := $(fuzz-common) $(fuzz-dir)/lib/client-env.c $(libpbft-client-src)
-fuzz-client-lib := $(libpbft-client-lib) $(addprefix -Wl$(fuzz-comma)--wrap=,recvmmsg \
-	sendmmsg clock_gettime getrandom pbft_pubkey pbft_shared_secret pbft_mac pbft_mac_ok)
-
-fuzz-config-src := $(fuzz-common) $(libpbft-client-src)
-fuzz-config-lib := $(libpbft-client-lib)
-fuzz-crypt-src := $(fuzz-common) $(addprefix userspace/lib/crypto/,aead.c crypto.c hash.c link.c \
-	algorithms.c provider.c) \
-	userspace/lib/open/encrypted.c $(addprefix kmod/,shared/crypt.c shared/siphash.c \
-	core/base/digest.c core/base/wire.c)
-fuzz-crypt-lib := -lcrypto
-fuzz-members-src := $(fuzz-config-src) selftests/members/fixture.c $(members-src)
-fuzz-members-lib := $(libpbft-client-lib)
-fuzz-kv-src := $(fuzz-common) userspace/lib/ops/kv.c kmod/core/base/session.c
-fuzz-keys-src := $(fuzz-common) $(addprefix userspace/lib/crypto/,algorithms.c keytext.c crypto.c hash.c) \
-	userspace/lib/util/text.c kmod/shared/siphash.c
-fuzz-keys-lib := -lcrypto
-fuzz-db-src := $(fuzz-common) $(fuzz-dir)/lib/db.c $(pbftd-store-src) $(libpbft-client-src)
-fuzz-db-lib := $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=pbft_store_precheck
-fuzz-xfer-src := $(fuzz-db-src)
-fuzz-xfer-lib := $(fuzz-db-lib)
-fuzz-mvcc-src := $(fuzz-db-src)
-fuzz-mvcc-lib := $(fuzz-db-lib)
-fuzz-open-src := $(fuzz-db-src) userspace/pbftd/open/frontend.c
-fuzz-open-lib := $(fuzz-db-lib) -Wl,--wrap=pbft_signature_verify
-fuzz-etcd-src := $(fuzz-common) $(fuzz-dir)/lib/hash.c $(filter-out %/main.c,$(etcd-own-src)) \
-	$(etcd-api).c userspace/gateway/common/buf.c userspace/libpbft/mvcc/error.c
-fuzz-etcd-lib := -lnghttp2 -lprotobuf-c -lhttp_parser -lssl -lcrypto -ljson-c
+# Some files of lib/ replace functions of the product, so each target names those that it uses.
+fuzz-src = $(fuzz-dir)/targets/fuzz-$(1).c $(fuzz-$(1)-src) \
+	$(patsubst %,$(fuzz-dir)/lib/%.c,common $(fuzz-$(1)-mocks))
+fuzz-wrap = $(foreach f,$(1),-Wl,--wrap=$(f))
+fuzz-wire-mocks := hash touch world message message-batch message-vc
+fuzz-frag-mocks := hash
+fuzz-step-mocks := $(fuzz-wire-mocks) step-app step-check alloc
+fuzz-step-lib := $(call fuzz-wrap,malloc calloc)
+fuzz-client-mocks := client-env
+fuzz-client-lib := $(call fuzz-wrap,recvmmsg sendmmsg clock_gettime getrandom pbft_pubkey \
+	pbft_shared_secret pbft_mac pbft_mac_ok)
+fuzz-members-src := selftests/members/fixture.c
+$(foreach t,db xfer mvcc open,$(eval fuzz-$(t)-mocks := db) \
+	$(eval fuzz-$(t)-lib := $(call fuzz-wrap,pbft_store_precheck)))
+fuzz-open-lib += $(call fuzz-wrap,pbft_signature_verify)
+fuzz-etcd-mocks := hash
+fuzz-etcd-src := $(filter-out %/main.c,$(etcd-own-src)) $(etcd-api).c \
+	$(wildcard userspace/gateway/common/buf.c)
+fuzz-etcd-lib := $(etcd-libs)
 $(fuzz-dir)/targets/fuzz-etcd-cflags := -isystem $(B)/gen
-$(patsubst %.c,$(FUZZ_B)/obj/%.o,$(etcd-own-src) $(fuzz-dir)/targets/fuzz-etcd.c): $(etcd-api).h
+$(call fuzz-objects,$(etcd-own-src) $(fuzz-dir)/targets/fuzz-etcd.c): $(etcd-api).h
 # LMDB aligns the data that it returns to two bytes only.
-$(foreach f,$(pbftd-store-src),$(eval $(FUZZ_B)/$(f:.c=)-cflags := -fno-sanitize=alignment))
+$(foreach f,$(filter-out userspace/pbftd/open/%,$(call c-files, \
+		$(addprefix userspace/,apply lib/membership pbftd services snapshot store))), \
+	$(eval $(FUZZ_B)/$(f:.c=)-cflags := -fno-sanitize=alignment))
 
 define fuzz-rules
-$(FUZZ_B)/bin/fuzz-$(1): $$(patsubst %.c,$(FUZZ_B)/obj/%.o,$$(sort $$(fuzz-dir)/targets/fuzz-$(1).c $$(fuzz-$(1)-src)))
+$(FUZZ_B)/bin/fuzz-$(1): $(call fuzz-objects,$(call fuzz-src,$(1))) $(FUZZ_B)/internal.a
 	@mkdir -p $$(@D)
-	$$(FUZZ_CC) $$(FUZZ_CFLAGS) -fsanitize=fuzzer,$(FUZZ_SAN) -o $$@ $$^ $$(fuzz-$(1)-lib)
--include $$(patsubst %.c,$(FUZZ_B)/obj/%.d,$$(fuzz-dir)/targets/fuzz-$(1).c $$(fuzz-$(1)-src))
+	$$(FUZZ_CC) $$(FUZZ_CFLAGS) -fsanitize=fuzzer,$(FUZZ_SAN) -o $$@ $$^ $$(fuzz-$(1)-lib) $(system-libs)
+-include $(patsubst %.c,$(FUZZ_B)/obj/%.d,$(call fuzz-src,$(1)))
 endef
 $(foreach p,$(fuzz-progs),$(eval $(call fuzz-rules,$(p))))
 

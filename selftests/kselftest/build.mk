@@ -8,51 +8,17 @@ progs += $(kst-progs)
 .PHONY: kselftest-programs
 kselftest-programs: $(addprefix $(B)/bin/,$(kst-progs))
 
-nl-refusals-src = $(wildcard $(kst)/netlink/nl-refusals*.c) $(B)/gen/extack-texts.c \
-	$(libpbft-src)
-nl-refusals-lib = $(libpbft-lib)
-
-nl-events-src = $(kst)/netlink/nl-events.c $(libpbft-src)
-nl-events-lib = $(libpbft-lib)
-
-nl-daemon-src = $(kst)/daemon/nl-daemon.c $(libpbft-src)
-nl-daemon-lib = $(libpbft-lib)
-
-nl-userns-src = $(kst)/netlink/nl-userns.c $(libpbft-src)
-nl-userns-lib = $(libpbft-lib)
-
-nl-failnth-src = $(kst)/memory/nl-failnth.c $(kst)/lib/failnth.c $(libpbft-src)
-nl-failnth-lib = $(libpbft-lib)
-
-nl-answers-src = $(kst)/daemon/nl-answers.c $(kst)/lib/failnth.c $(libpbft-src)
-nl-answers-lib = $(libpbft-lib)
-
-mod-failnth-src = $(kst)/memory/mod-failnth.c $(kst)/lib/failnth.c
-
-alloc-sites-src = $(kst)/memory/alloc-sites.c
-
-no-memlock-src = $(kst)/daemon/no-memlock.c
-
-check-history-src = $(kst)/lib/check-history.c
-
+nl-refusals-src = $(wildcard $(kst)/netlink/nl-refusals*.c) $(B)/gen/extack-texts.c
+nl-fuzz-src = $(wildcard $(kst)/netlink/nl-fuzz*.c) $(B)/gen/nl-spec.c
 disk-log-src = $(kst)/journal/disk-log.c $(kst)/journal/disklog.c
-
-journal-crash-src = $(kst)/journal/journal-crash.c $(kst)/journal/disklog.c \
-	userspace/lib/crypto/hash.c $(core-src)
-kst-comma := ,
-journal-crash-lib = -lcrypto -Wl$(kst-comma)--wrap=pbft_hash
-
-evil-replica-src = $(kst)/byzantine/evil-replica.c $(kst)/byzantine/evil-falsify.c \
-	$(kst)/byzantine/sender.c $(sort $(replica-src) $(libpbft-client-src))
-evil-replica-lib = $(replica-lib) $(libpbft-client-lib)
-
+journal-crash-src = $(kst)/journal/journal-crash.c $(kst)/journal/disklog.c
+evil-replica-src = $(addprefix $(kst)/byzantine/,evil-replica.c evil-falsify.c sender.c)
 # udp-fuzz generates messages with the fuzz targets' code, but uses the real hash instead of their
 # fast one.
 udp-fuzz-src = $(kst)/byzantine/udp-fuzz.c $(kst)/byzantine/sender.c \
-	kmod/core/base/newview_decide.c \
-	$(addprefix selftests/fuzz/lib/,world.c message.c message-batch.c message-vc.c) \
-	$(libpbft-src)
-udp-fuzz-lib = $(libpbft-lib)
+	$(addprefix selftests/fuzz/lib/,world.c message.c message-batch.c message-vc.c)
+# Each of the other programs has one source, which is named after it.
+$(foreach p,$(kst-progs),$(eval $(p)-src ?= $(wildcard $(kst)/*/$(p).c)))
 
 # Generate the tests' tables of netlink attributes and of error messages, from the specification and
 # from the module's source.
@@ -64,17 +30,7 @@ $(B)/gen/extack-texts.c: $(kst)/netlink/extack-texts.awk $(module-src) \
 	@mkdir -p $(@D)
 	awk -f $^ > $@.tmp && mv $@.tmp $@
 $(B)/gen/nl-spec-cflags := -I$(kst)/netlink
-$(B)/gen/extack-texts-cflags := -I$(kst)/netlink $(libnl-cflags)
-
-nl-fuzz-src = $(addprefix $(kst)/netlink/,nl-fuzz.c nl-fuzz-make.c nl-fuzz-cover.c) \
-	$(B)/gen/nl-spec.c $(libpbft-src)
-nl-fuzz-lib = $(libpbft-lib)
-
-$(foreach f,nl-refusals nl-refusals-set nl-refusals-cmd \
-	nl-refusals-more nl-refusals-journal nl-refusals-texts nl-fuzz nl-fuzz-make \
-	nl-fuzz-cover nl-userns nl-refusals-ring,\
-	$(eval $(kst)/netlink/$(f)-cflags := $(libnl-cflags)))
-$(kst)/daemon/nl-answers-cflags := $(libnl-cflags)
+$(B)/gen/extack-texts-cflags := -I$(kst)/netlink
 
 # Build failsites.ko, which makes allocations of pbft.ko fail, next to pbft.ko.
 .PHONY: test-modules

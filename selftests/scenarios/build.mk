@@ -19,8 +19,6 @@ $(B)/prove/%/pbft-scenario: $(B)/bin/pbft-scenario FORCE
 		$$(printf '%s\n' $(scenario-objs) | grep -v "/$${file%.c}.o$$") \
 		$(pbft-scenario-lib)
 
-.PHONY: FORCE scenarios-prove
-FORCE:
-
+.PHONY: scenarios-prove
 scenarios-prove: $(B)/bin/pbft-scenario
 	selftests/scenarios/prove.sh

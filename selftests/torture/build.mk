@@ -8,8 +8,7 @@ torture-service.so-lib = -shared
 selftests/torture/service-cflags = -fPIC
 
 progs += stale-pbftd
-stale-pbftd-src = selftests/torture/stale-pbftd.c $(pbftd-src)
-stale-pbftd-lib = $(pbftd-lib) -Wl,--wrap=pbft_op_get
+stale-pbftd-src = selftests/torture/stale-pbftd.c
 
 torture-progs := pbftd pbftctl pbft-redis pbft-service check-history evil-replica byzantine-pbftd \
 	stale-pbftd torture-inject.so torture-service.so pbft-kv fake-hosts.so

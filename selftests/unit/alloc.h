@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Allocation failures on demand. Link with --wrap=malloc,calloc. */
+/* Allocation failures on demand. */
 #ifndef PBFT_TEST_ALLOC_H
 #define PBFT_TEST_ALLOC_H
 

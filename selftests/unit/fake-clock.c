@@ -6,7 +6,8 @@
 #include "lib/util/clock.h"
 
 int __real_clock_gettime(clockid_t clock, struct timespec *ts);
-int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
+/* This is weak because the linker may take it for a test that uses the clock of xfer-net.c. */
+int __wrap_clock_gettime(clockid_t clock, struct timespec *ts) __attribute__((weak));
 
 u64 fake_now;
 

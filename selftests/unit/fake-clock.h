@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A simulated CLOCK_MONOTONIC, for tests that are linked with --wrap=clock_gettime. */
+/* A simulated CLOCK_MONOTONIC, which a test gets by using fake_now. */
 #ifndef PBFT_SELFTESTS_FAKE_CLOCK_H
 #define PBFT_SELFTESTS_FAKE_CLOCK_H
 

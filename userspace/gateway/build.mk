@@ -3,20 +3,17 @@
 
 progs += pbft-redis
 installed-progs += pbft-redis
-pbft-redis-src = $(wildcard userspace/gateway/common/*.c userspace/gateway/redis/*.c) $(cli-src) \
-	$(base-src)
-pbft-redis-lib = -ljson-c $(libpbft-client-lib)
-$(B)/bin/pbft-redis: $(B)/lib/libpbft.a
+pbft-redis-src = $(call c-files,userspace/gateway/common userspace/gateway/redis)
+pbft-redis-lib = $(public)
 
 progs += pbft-etcd
 installed-progs += pbft-etcd
 PROTOC_C ?= protoc-c
 etcd-api := $(B)/gen/api.pb-c
-etcd-own-src := $(wildcard userspace/gateway/etcd/*.c)
-pbft-etcd-src = $(wildcard userspace/gateway/common/*.c) $(etcd-own-src) $(etcd-api).c $(cli-src) \
-	$(base-src)
-pbft-etcd-lib = -lnghttp2 -lprotobuf-c -lhttp_parser -lssl -ljson-c $(libpbft-client-lib)
-$(B)/bin/pbft-etcd: $(B)/lib/libpbft.a
+etcd-own-src := $(call c-files,userspace/gateway/etcd)
+etcd-libs := -lnghttp2 -lprotobuf-c -lhttp_parser -lssl
+pbft-etcd-src = $(call c-files,userspace/gateway/common) $(etcd-own-src) $(etcd-api).c
+pbft-etcd-lib = $(etcd-libs) $(public)
 $(foreach f,$(etcd-own-src),$(eval $(f:.c=)-cflags := -isystem $(B)/gen))
 $(etcd-own-src:%.c=$(B)/obj/%.o): $(etcd-api).h
 

@@ -1,26 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0
-# The installed client library. Programs of this tree link the same sources directly, so that
-# they can use functions that the library does not export.
+# The installed client library. libpbft.map lists the symbols that the shared library exports.
+# libpbft.a holds a single object file, which exports the same symbols.
 
-# The sources that a client needs.
-libpbft-client-src = $(wildcard userspace/libpbft/*.c userspace/libpbft/*/*.c \
-		$(patsubst %,userspace/lib/%/*.c,certificate config crypto health open ops)) \
-	$(addprefix userspace/lib/util/,escape.c file.c lock.c number.c text.c udp.c) \
-	kmod/shared/crypt.c kmod/shared/siphash.c $(libpbft-core-src)
-libpbft-client-lib = -lcrypto -linih -lpthread
-
-# The client's sources plus the code for netlink and journal files, for our own tools and daemons.
-# The file epoch.c is left out because it needs the whole protocol core.
-libpbft-src = $(libpbft-client-src) \
-	$(filter-out %/epoch.c,$(call lib-src,netlink journal))
-libpbft-lib = -lcrypto -linih -lpthread -lblkid -lnl-genl-3 -lnl-3
-
-# The parts of the core that clients and replicas share.
-libpbft-core-src = $(addprefix kmod/core/,base/logged_cert.c base/config.c base/digest.c base/epoch.c base/frag.c base/session.c base/quorum.c base/wire.c)
-
-# libpbft.map lists the symbols that the shared library exports. libpbft.a holds a single object
-# file, which exports the same symbols.
-libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out %/util/lock.c,$(libpbft-client-src)))
+pic-objects = $(patsubst %.c,$(B)/pic/%.o,$(call c-files,$(1)))
+# Of the code in support.a, the library gets only what it calls.
+$(eval $(call archive,$(B)/pic/support.a,$(call pic-objects,userspace/lib/util kmod/shared kmod/core/base)))
+libpbft-objects := $(call pic-objects,userspace/libpbft \
+	$(addprefix userspace/lib/,certificate config crypto health open ops)) $(B)/pic/support.a
 libpbft-map := userspace/libpbft/libpbft.map
 OBJCOPY ?= objcopy
 userspace: $(addprefix $(B)/lib/libpbft.,so.0 so a)
@@ -29,12 +15,12 @@ $(B)/pic/%.o: %.c
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS_ALL) $($*-cflags) -fPIC -MMD -MP -MT $@ -c -o $@ $<
 	$(if $(WERROR),,@echo $@ >>$(B)/lenient)
--include $(libpbft-objects:.o=.d)
+-include $(patsubst %.o,%.d,$(filter %.o,$(libpbft-objects)))
 
 $(B)/lib/libpbft.so.0: $(libpbft-objects) $(libpbft-map)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS_ALL) $(LDFLAGS) -shared -Wl,-soname,$(@F),--version-script=$(libpbft-map),-z,defs,-z,nodelete,-Bsymbolic-functions \
-		-o $@ $(libpbft-objects) $(libpbft-client-lib)
+		-o $@ $(libpbft-objects) -lcrypto -linih -lpthread
 
 $(B)/lib/libpbft.so: $(B)/lib/libpbft.so.0
 	ln -sf $(<F) $@
