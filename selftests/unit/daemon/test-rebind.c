@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "lib/util/clock.h"
-#include "pbftd/app/backend.h"
+#include "pbftd/loop/backend.h"
 #include "../tap.h"
 
 #define WAIT_MAX	(10 * NSEC_PER_SEC)

@@ -11,9 +11,9 @@
 #ifndef PBFT_PBFTD_APP_APP_H
 #define PBFT_PBFTD_APP_APP_H
 
-#include "backend.h"
+#include "pbftd/loop/backend.h"
 #include "lib/util/time_budget.h"
-#include "pbftd/transfer/fetch.h"
+#include "recovery.h"
 
 struct pbft_app;
 struct pbft_announce;

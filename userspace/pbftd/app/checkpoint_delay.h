@@ -7,7 +7,7 @@
 #ifndef PBFT_PBFTD_APP_CHECKPOINT_DELAY_H
 #define PBFT_PBFTD_APP_CHECKPOINT_DELAY_H
 
-#include "backend.h"
+#include "pbftd/loop/backend.h"
 
 /* The checkpoints that we hold back so that a peer can catch up. Initially all zero. */
 struct pbft_delay {

@@ -7,7 +7,7 @@
 #ifndef PBFT_PBFTD_APP_DIVERGENCE_H
 #define PBFT_PBFTD_APP_DIVERGENCE_H
 
-#include "backend.h"
+#include "pbftd/loop/backend.h"
 #include "store/store.h"
 
 struct pbft_trace {

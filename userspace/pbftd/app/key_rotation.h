@@ -8,7 +8,7 @@
 #ifndef PBFT_PBFTD_APP_KEY_ROTATION_H
 #define PBFT_PBFTD_APP_KEY_ROTATION_H
 
-#include "backend.h"
+#include "pbftd/loop/backend.h"
 #include "store/store.h"
 
 struct pbft_generation {

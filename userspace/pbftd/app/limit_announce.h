@@ -17,7 +17,7 @@
 #ifndef PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
 #define PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
 
-#include "backend.h"
+#include "pbftd/loop/backend.h"
 #include "store/store.h"
 
 struct pbft_announce {

@@ -8,7 +8,7 @@
 #ifndef PBFT_PBFTD_APP_ORIGIN_CHECK_H
 #define PBFT_PBFTD_APP_ORIGIN_CHECK_H
 
-#include "backend.h"
+#include "pbftd/loop/backend.h"
 #include "store/origin.h"
 
 struct pbft_origin_check {

@@ -10,17 +10,7 @@
 #ifndef PBFT_PBFTD_APP_RECOVERY_H
 #define PBFT_PBFTD_APP_RECOVERY_H
 
-#include "linux/pbft.h"
-#include "recovery_schedule.h"
-#include "pbftd/transfer/fetch.h"
-
-struct pbft_recovery_report {
-	u32 state;		/* enum pbft_recovery_state */
-	bool scheduled;
-	u64 seq;		/* the checkpoint being verified; 0: none yet */
-	/* How many pages the state has, and how many were checked, found damaged and repaired. */
-	u32 total, checked, damaged, repaired;
-};
+#include "pbftd/loop/backend.h"
 
 struct pbft_recovery_ops {
 	/* Return the sequence number of the last checkpoint known to be stable. */

@@ -7,7 +7,7 @@
 #define PBFT_PBFTD_APP_UPGRADE_H
 
 #include "apply/version.h"
-#include "backend.h"
+#include "pbftd/loop/backend.h"
 
 /* This voter's part in switching to a new version of the service. Initially all zero. */
 struct pbft_upgrade {

@@ -3,7 +3,7 @@
 #ifndef PBFT_PBFTD_APP_USAGE_LOG_H
 #define PBFT_PBFTD_APP_USAGE_LOG_H
 
-#include "backend.h"
+#include "pbftd/loop/backend.h"
 #include "store/store.h"
 
 /* Records what has been logged, so that each message appears only once. It starts zeroed. */

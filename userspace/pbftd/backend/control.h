@@ -5,7 +5,7 @@
 #ifndef PBFT_PBFTD_BACKEND_CONTROL_H
 #define PBFT_PBFTD_BACKEND_CONTROL_H
 
-#include "pbftd/app/backend.h"
+#include "pbftd/loop/backend.h"
 
 struct pbft_control;
 

@@ -46,7 +46,7 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 		break;
 	case PBFT_EV_BEHIND:
 	case PBFT_EV_SYNCED:
-	case PBFT_EV_DIFFERS:	/* these three are logged by app/stall_log.c */
+	case PBFT_EV_DIFFERS:	/* these three are logged by loop/stall_log.c */
 		break;
 	case PBFT_EV_STOPPED:
 		pbft_replica_status(t->replica, &st);

@@ -3,7 +3,7 @@
 #ifndef PBFT_PBFTD_CONFIG_OPTIONS_H
 #define PBFT_PBFTD_CONFIG_OPTIONS_H
 
-#include "pbftd/app/backend.h"
+#include "pbftd/loop/backend.h"
 #include "services/exec/process.h"
 
 enum {

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 #include <sys/socket.h>
-#include "pbftd/app/backend.h"
+#include "pbftd/loop/backend.h"
 
 struct pbft_metrics;
 

@@ -6,8 +6,8 @@
  * As long as batches commit, the replicas take the time from the batches' timestamps (recovery.c).
  * They therefore agree on the current slot, and at most f of them recover at once.
  */
-#ifndef PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H
-#define PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H
+#ifndef PBFT_PBFTD_LOOP_RECOVERY_SCHEDULE_H
+#define PBFT_PBFTD_LOOP_RECOVERY_SCHEDULE_H
 
 #include "core/base/quorum.h"
 
@@ -50,4 +50,4 @@ static inline bool pbft_schedule_owns_slot(const struct pbft_schedule *s, u64 sl
 	return s->self / s->f == slot % pbft_schedule_groups(s);
 }
 
-#endif /* PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H */
+#endif /* PBFT_PBFTD_LOOP_RECOVERY_SCHEDULE_H */

@@ -4,16 +4,25 @@
  * this process. The backend calls the pbft_app_*() functions from its bind() and poll(). The
  * application answers through the operations below.
  */
-#ifndef PBFT_PBFTD_APP_BACKEND_H
-#define PBFT_PBFTD_APP_BACKEND_H
+#ifndef PBFT_PBFTD_LOOP_BACKEND_H
+#define PBFT_PBFTD_LOOP_BACKEND_H
 
 #include "core/core.h"
 #include "lib/netlink/netlink.h"
-#include "recovery.h"
+#include "pbftd/transfer/fetch.h"
+#include "recovery_schedule.h"
 #include "stall_log.h"
 
 struct pbft_app;
 struct pbft_backend;
+
+struct pbft_recovery_report {
+	u32 state;		/* enum pbft_recovery_state */
+	bool scheduled;
+	u64 seq;		/* the checkpoint being verified; 0: none yet */
+	/* How many pages the state has, and how many were checked, found damaged and repaired. */
+	u32 total, checked, damaged, repaired;
+};
 
 /* Operations return 0, or -errno with an error message in pbft_backend.err. */
 struct pbft_backend_ops {
@@ -219,4 +228,4 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 int pbft_backend_kernel(struct pbft_backend **out, const char *name, char *err,
 			size_t errlen);
 
-#endif /* PBFT_PBFTD_APP_BACKEND_H */
+#endif /* PBFT_PBFTD_LOOP_BACKEND_H */

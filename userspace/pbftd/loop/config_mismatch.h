@@ -4,8 +4,8 @@
  * replica. The signs are refused clients, unreachable endpoints and unequal settings. They are
  * found in the replicas' health reports, so this works for both kernel and userspace replicas.
  */
-#ifndef PBFT_PBFTD_APP_CONFIG_MISMATCH_H
-#define PBFT_PBFTD_APP_CONFIG_MISMATCH_H
+#ifndef PBFT_PBFTD_LOOP_CONFIG_MISMATCH_H
+#define PBFT_PBFTD_LOOP_CONFIG_MISMATCH_H
 
 #include "lib/health/query.h"
 
@@ -35,4 +35,4 @@ void pbft_mismatch_check(struct pbft_mismatch *m, const struct pbft_health_query
 bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
 			   const struct pbft_health_query *s, u64 age);
 
-#endif /* PBFT_PBFTD_APP_CONFIG_MISMATCH_H */
+#endif /* PBFT_PBFTD_LOOP_CONFIG_MISMATCH_H */

@@ -2,8 +2,8 @@
 /*
  * Logs why a kernel or userspace replica is stalled, with one line for each change of the reason.
  */
-#ifndef PBFT_PBFTD_APP_STALL_LOG_H
-#define PBFT_PBFTD_APP_STALL_LOG_H
+#ifndef PBFT_PBFTD_LOOP_STALL_LOG_H
+#define PBFT_PBFTD_LOOP_STALL_LOG_H
 
 #include "lib/health/diagnose.h"
 #include "config_mismatch.h"
@@ -38,4 +38,4 @@ void pbft_stall_log_synced(struct pbft_stall_log *t, u64 seq);
 /* Check the replica's health if a check is due. Return true if it was checked. */
 bool pbft_stall_log_tick(struct pbft_stall_log *t, struct pbft_backend *b, u64 now);
 
-#endif /* PBFT_PBFTD_APP_STALL_LOG_H */
+#endif /* PBFT_PBFTD_LOOP_STALL_LOG_H */
