@@ -40,11 +40,7 @@
 
 static void close_client(struct pbft_limit_voter *v)
 {
-	pbft_client_close(v->client);
-	pbft_nl_instance_free(v->instance);
-	v->client = NULL;
-	v->instance = NULL;
-	v->failed = false;
+	pbft_self_client_close(&v->client);
 	v->voting = false;
 	v->ticker.sent_at = 0;
 }
@@ -159,34 +155,15 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	struct pbft_limit_voter *v = arg;
 
 	v->voting = false;
-	v->failed |= err;
+	v->client.failed |= err;
 	v->voted |= !err;
-}
-
-static int open_client(struct pbft_limit_voter *v)
-{
-	struct pbft_backend *b = v->announce->backend;
-	struct pbft_cluster *c;
-
-	v->instance = b->ops->instance(b);
-	if (!v->instance)
-		return -ENOMEM;
-	c = &v->instance->cluster;
-	/*
-	 * This client must not switch to the next epoch, because its client id is valid only in the
-	 * current epoch. Clear n_admins, because libpbft switches epochs only in a cluster that has
-	 * administrators.
-	 */
-	c->n_admins = 0;
-	return pbft_cluster_add_limit_clients(c) ?:
-	       pbft_client_open(&v->client, c, pbft_limit_id(b->epoch, b->self), v->key);
 }
 
 static int submit(struct pbft_limit_voter *v, const void *op, u32 len, u64 timeout,
 		  pbft_done_fn done)
 {
-	const int err = (v->client ? 0 : open_client(v)) ?:
-			pbft_client_submit(v->client, op, len, timeout, done, v);
+	const int err = pbft_self_client_open_voter(&v->client, v->announce->backend, v->key) ?:
+			pbft_client_submit(v->client.session, op, len, timeout, done, v);
 
 	if (err)
 		close_client(v);
@@ -222,7 +199,7 @@ static void offer_answered(void *arg, int err, u8 status, const void *result, u3
 	struct pbft_limit_voter *v = arg;
 
 	v->voting = false;
-	v->failed |= err;
+	v->client.failed |= err;
 }
 
 static void offer(struct pbft_limit_voter *v)
@@ -332,7 +309,7 @@ static void tick_answered(void *arg, int err, u8 status, const void *result, u32
 	struct pbft_limit_voter *v = arg;
 	__le64 clock;
 
-	v->failed |= err;
+	v->client.failed |= err;
 	v->ticker.sent_at = 0;
 	if (err || status != PBFT_DONE || len != sizeof(clock))
 		return;
@@ -397,9 +374,7 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 	 */
 	v->began = v->began ?: now;
 	v->due = now + (now - v->began < IDLE ? BUSY : IDLE);
-	pbft_client_poll(v->client, 0);
-	if (v->failed)
-		close_client(v);
+	pbft_self_client_poll(&v->client);
 	/* An answer has just recorded a later time than @now in the ticker. */
 	now = max(now, v->ticker.at);
 	/*
@@ -415,7 +390,7 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 		update_cluster_version(v, now) ?: has_to_tick(v, now);
 	if (ticks < 0)
 		return ticks;
-	if (!(has_clock || v->raising || v->client ||
+	if (!(has_clock || v->raising || v->client.session ||
 	      (needs_votes(r, &l) && all_can_vote(v, &l, now)))) {
 		log_pending_size(v, &l, now);
 		return 0;
@@ -435,11 +410,11 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 			offer_cluster_version(v);
 		if (ticks)
 			send_tick(v, now);
-		pbft_client_poll(v->client, 0);
+		pbft_client_poll(v->client.session, 0);
 	} else if (!v->voting && !has_clock) {
 		close_client(v);
 	}
-	v->due = min(v->due, pbft_client_deadline(v->client));
+	v->due = min(v->due, pbft_client_deadline(v->client.session));
 	if (has_clock && !v->ticker.sent_at)
 		v->due = min(v->due, v->ticker.due);
 	return 0;

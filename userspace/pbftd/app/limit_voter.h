@@ -8,9 +8,8 @@
 #ifndef PBFT_PBFTD_APP_LIMIT_VOTER_H
 #define PBFT_PBFTD_APP_LIMIT_VOTER_H
 
-#include <pbft/client.h>
-
 #include "limit_announce.h"
+#include "pbftd/loop/self_client.h"
 #include "ticker.h"
 #include "upgrade.h"
 
@@ -18,9 +17,8 @@
 struct pbft_limit_voter {
 	struct pbft_announce *announce;
 	const u8 *key;			/* the replica's private key */
-	struct pbft_nl_instance *instance;	/* owns the cluster config that @client uses */
-	struct pbft_client *client;
-	bool voting, voted, failed;
+	struct pbft_self_client client;
+	bool voting, voted;
 	/*
 	 * A client has asked to send several operations in one request, so we should propose
 	 * cluster version 1, which allows that. This is a copy of st->wants_cluster_version.
@@ -68,7 +66,7 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now);
 
 static inline int pbft_limit_voter_fd(const struct pbft_limit_voter *v)
 {
-	return v->client ? pbft_client_fd(v->client) : -1;
+	return v->client.session ? pbft_client_fd(v->client.session) : -1;
 }
 
 static inline u64 pbft_limit_voter_deadline(const struct pbft_limit_voter *v)

@@ -138,7 +138,7 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	const bool first = !s->members.now;
 
 	sp->busy = false;
-	sp->ended = err;
+	sp->client.failed = err;
 	if (!err)
 		pbft_readiness_round_trip(&sp->readiness, now_ns() - sp->sent_at);
 	if (!err && pbft_is_members_op(result, len) && ((const struct pbft_members_op *)result)->code)
@@ -163,20 +163,6 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 		pbft_log(LOG_INFO,
 			 "fetched the current membership from the voters of epoch %u; this machine is not voting: it is in standby mode, and watches for membership changes",
 			 s->members.now->cfg.epoch);
-}
-
-static int open_client(struct pbft_member_client *sp, const struct pbft_node_config *p)
-{
-	int rc = sp->cluster ? 0 : pbft_cluster_copy(&sp->cluster, p->cluster, NULL, 0);
-
-	if (rc || sp->client)
-		return rc;
-	/*
-	 * This client must not switch to the next epoch, in which we have a different key. Clear
-	 * n_admins, because libpbft switches epochs only in a cluster that has administrators.
-	 */
-	sp->cluster->n_admins = 0;
-	return pbft_client_open(&sp->client, sp->cluster, PBFT_MEMBER_IDS + p->self->serial, p->key);
 }
 
 /*
@@ -209,39 +195,38 @@ static void submit_due_op(struct pbft_manager *s, u64 now)
 	for (u32 type = 0; !len && type < ARRAY_SIZE(op_builders); type++)
 		if (op_builders[type] && now >= sp->due[type])
 			len = op_builders[type](s, &op, now, &sp->due[type]);
-	if (!len || open_client(sp, &s->config))
+	if (!len || pbft_self_client_open(&sp->client, s->config.cluster,
+					  PBFT_MEMBER_IDS + s->config.self->serial, s->config.key))
 		return;
 	sp->type = op.code;
 	sp->sent_at = now_ns();
-	sp->busy = !pbft_client_submit(sp->client, &op, len, 0, answered, s);
-	sp->ended = !sp->busy;
-	pbft_client_poll(sp->client, 0);
+	sp->busy = !pbft_client_submit(sp->client.session, &op, len, 0, answered, s);
+	sp->client.failed = !sp->busy;
+	pbft_client_poll(sp->client.session, 0);
 }
 
 u64 pbft_member_client_tick(struct pbft_manager *s, u64 now)
 {
 	struct pbft_member_client *sp = &s->member_client;
 
-	pbft_client_poll(sp->client, 0);
-	if (sp->ended)
+	if (pbft_self_client_poll(&sp->client))
 		pbft_member_client_end(sp);
 	else if (!sp->busy && !s->changed)
 		submit_due_op(s, now);
 	if (sp->due[PBFT_MEMBERS_READY] > now)
-		return min(pbft_client_deadline(sp->client), sp->due[PBFT_MEMBERS_READY]);
-	return pbft_client_deadline(sp->client);
+		return min(pbft_client_deadline(sp->client.session), sp->due[PBFT_MEMBERS_READY]);
+	return pbft_client_deadline(sp->client.session);
 }
 
 int pbft_member_client_fd(const struct pbft_member_client *sp)
 {
-	return sp->client ? pbft_client_fd(sp->client) : -1;
+	return sp->client.session ? pbft_client_fd(sp->client.session) : -1;
 }
 
 void pbft_member_client_end(struct pbft_member_client *sp)
 {
 	pbft_readiness_end(&sp->readiness);
-	pbft_client_close(sp->client);
-	pbft_cluster_close(sp->cluster);
+	pbft_self_client_close(&sp->client);
 	free(sp->fetch.bytes);
 	memset(sp, 0, sizeof(*sp));
 }

@@ -7,9 +7,8 @@
 #ifndef PBFT_PBFTD_MEMBERSHIP_MANAGER_H
 #define PBFT_PBFTD_MEMBERSHIP_MANAGER_H
 
-#include <pbft/client.h>
-
 #include "listener.h"
+#include "pbftd/loop/self_client.h"
 #include "signatures.h"
 #include "readiness.h"
 
@@ -20,9 +19,8 @@ struct pbft_member_client {
 	 * that we can run the next epoch. Set once the replicas have refused a READY without it.
 	 */
 	bool names_version;
-	struct pbft_cluster *cluster;
-	struct pbft_client *client;
-	bool busy, ended;
+	struct pbft_self_client client;
+	bool busy;
 	u8 type;			/* type of the operation in flight */
 	/* When each type of membership operation may be submitted next. */
 	u64 due[PBFT_MEMBERS_SHOW + 1];

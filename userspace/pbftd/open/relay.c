@@ -14,24 +14,15 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	struct pbft_relay_client *r = arg;
 
-	r->ended |= !!err;
+	r->client.failed |= !!err;
 }
 
 static void request_answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	struct pbft_relay_client *r = arg;
 
-	r->ended |= !!err;
+	r->client.failed |= !!err;
 	r->window += r->window < WINDOW;
-}
-
-static void end_client(struct pbft_relay_client *r)
-{
-	pbft_client_close(r->client);
-	r->client = NULL;
-	r->ended = false;
-	r->sent = 0;
-	r->refill_voted = 0;
 }
 
 /*
@@ -40,19 +31,17 @@ static void end_client(struct pbft_relay_client *r)
  */
 static bool submit(struct pbft_relay_client *r, const void *op, u32 len, pbft_done_fn done, u64 now)
 {
-	int rc = r->client ?
-			 0 :
-			 pbft_client_open(&r->client, r->cluster, r->id, r->frontend->state->key);
+	int rc = pbft_self_client_open(&r->client, r->config->cluster, r->id, r->config->key);
 
 	r->paced = max(r->paced + WINDOW * GAP, now) - (WINDOW - 1) * GAP;
-	rc = rc ?: pbft_client_submit(r->client, op, len, 0, done, r);
-	r->ended |= rc == -ESTALE;
+	rc = rc ?: pbft_client_submit(r->client.session, op, len, 0, done, r);
+	r->client.failed |= rc == -ESTALE;
 	return !rc;
 }
 
 static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 {
-	if (pbft_client_outstanding(r->client) >= window)
+	if (pbft_client_outstanding(r->client.session) >= window)
 		return false;
 	if (now < at)
 		r->due = min(r->due, at);
@@ -128,7 +117,7 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {
-	if (!pbft_client_outstanding(r->client) && now >= r->submitted_at + TICK) {
+	if (!pbft_client_outstanding(r->client.session) && now >= r->submitted_at + TICK) {
 		r->sent = 0;
 		r->refill_voted = 0;
 	}
@@ -172,18 +161,19 @@ int pbft_relay_tick(struct pbft_relay_client *r, u64 now)
 	if (!r->frontend || (now < r->due && r->seq == r->st->head.seq))
 		return 0;
 	r->seq = r->st->head.seq;
-	if (now >= r->due) {
+	if (now >= r->due || r->client.failed) {
 		eventfd_read(r->frontend->state->doorbell, &rings);
-		pbft_client_poll(r->client, 0);
+		if (pbft_self_client_poll(&r->client)) {
+			r->sent = 0;
+			r->refill_voted = 0;
+		}
 	}
-	if (r->ended)
-		end_client(r);
 	r->due = now + LOCKED;
 	if (!pthread_mutex_trylock(&r->frontend->lock)) {
 		rc = service_frontend(r, r->frontend->state, now);
 		pthread_mutex_unlock(&r->frontend->lock);
 	}
-	r->due = min(r->due, pbft_client_deadline(r->client));
+	r->due = min(r->due, pbft_client_deadline(r->client.session));
 	return rc;
 }
 
@@ -191,20 +181,13 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 		     struct pbft_node_config *p, struct pbft_store *st,
 		     const struct pbft_time_budget *share)
 {
-	int rc = pbft_cluster_copy(&r->cluster, p->cluster, NULL, 0) ?:
-		 pbft_frontend_open(frontend, p->cluster, p->self->id, p->key);
+	int rc = pbft_frontend_open(frontend, p->cluster, p->self->id, p->key);
 
 	if (rc) {
 		snprintf(p->err, sizeof(p->err), "cannot serve open clients: %s", strerror(-rc));
 		return rc;
 	}
-	r->id = pbft_cluster_relay(r->cluster, p->self->id);
-	/*
-	 * This client must not switch to the next epoch, because the daemon opens a new client for
-	 * each epoch. Clear n_admins in our copy of the cluster, because libpbft switches epochs
-	 * only in a cluster that has administrators.
-	 */
-	r->cluster->n_admins = 0;
+	r->id = pbft_cluster_relay(p->cluster, p->self->id);
 	r->config = p;
 	r->st = st;
 	r->first_seq = st->head.seq;
@@ -216,8 +199,7 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 
 void pbft_relay_end(struct pbft_relay_client *r)
 {
-	end_client(r);
-	pbft_cluster_close(r->cluster);
+	pbft_self_client_close(&r->client);
 	if (r->frontend)
 		pbft_frontend_close(r->frontend);
 	memset(r, 0, sizeof(*r));

@@ -9,6 +9,7 @@
 
 #include "frontend.h"
 #include "pbftd/config/node_config.h"
+#include "pbftd/loop/self_client.h"
 
 /* Submits open clients' requests to the cluster on their behalf. All zero while it is stopped. */
 struct pbft_relay_client {
@@ -17,11 +18,9 @@ struct pbft_relay_client {
 	/* Limits the time that this daemon spends on executing open clients' operations. */
 	const struct pbft_time_budget *share;
 	struct pbft_frontend *frontend;
-	struct pbft_cluster *cluster;
-	struct pbft_client *client;	/* NULL until the first operation is submitted */
+	struct pbft_self_client client;
 	u32 id;
 	u32 window;		/* current limit on operations in flight */
-	bool ended;
 	/* The value of st->head.seq when pbft_relay_tick() last ran, to detect new batches. */
 	u64 seq;
 	u64 first_seq;		/* the last executed batch at pbft_relay_begin() */
@@ -71,7 +70,7 @@ static inline int pbft_relay_eventfd(const struct pbft_relay_client *r)
 
 static inline int pbft_relay_fd(const struct pbft_relay_client *r)
 {
-	return r->client ? pbft_client_fd(r->client) : -1;
+	return r->client.session ? pbft_client_fd(r->client.session) : -1;
 }
 
 #endif /* PBFT_PBFTD_OPEN_RELAY_H */
