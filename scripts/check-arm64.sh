@@ -8,7 +8,7 @@
 # two x86-64 and two arm64 replicas, which needs the native build as well. Prints TAP.
 #
 # The steps are build, kselftests and mixed. STEPS selects some of them, as in STEPS="build mixed".
-# shellcheck source-path=SCRIPTDIR disable=SC2317 # step calls the functions
+# shellcheck disable=SC2317 # check_logged calls the functions
 
 set -u
 cd "$(dirname "$0")/.." || exit 1
@@ -16,7 +16,7 @@ B=${B:-build}
 root=$(realpath -m "$B/arm64/root")
 logs=$B/check/arm64
 tests=${*:-basic refusals config_roundtrip ipv6 macs encrypt null_service}
-. scripts/lib-tap.sh
+. selftests/tap.sh
 
 # Use the arm64 kernel of the same version as the native one, so that the installed
 # architecture-independent headers and kbuild tools serve both.
@@ -75,26 +75,26 @@ run()
 {
 	# shellcheck disable=SC2086 # one word a test
 	case $1 in
-	build) step build "the programs and the module build without a warning" build ;;
+	build) check_logged "$logs/build" "the programs and the module build without a warning" build ;;
 	kselftests)
-		step kselftests "Linux $kernel: $tests" \
+		check_logged "$logs/kselftests" "Linux $kernel: $tests" \
 			env KVER="$kernel" HEARTBEAT=30s scripts/kselftest.sh $tests
 		;;
 	mixed)
-		step mixed "the demo on a cluster of x86-64 and arm64 replicas" \
+		check_logged "$logs/mixed" "the demo on a cluster of x86-64 and arm64 replicas" \
 			scripts/demo --short --no-compare --kernel-of r0,r2 "$kernel"
 		;;
-	*) step usage "$1 is a step" false ;;
+	*) check_logged "$logs/usage" "$1 is a step" false ;;
 	esac
 }
 
 run_all()
 {
-	step unpack "Debian's arm64 packages are unpacked" unpack || return 1
+	check_logged "$logs/unpack" "Debian's arm64 packages are unpacked" unpack || return 1
 	for name in ${STEPS:-build kselftests mixed}; do
 		run "$name" || return 1
 	done
 }
 
 run_all
-finish
+done_testing

@@ -9,14 +9,14 @@
 #
 # The steps are deps, build, kernel and demo. STEPS selects some of them, as in STEPS="build
 # kernel".
-# shellcheck source-path=SCRIPTDIR disable=SC2317 # step calls the functions
+# shellcheck disable=SC2317 # check_logged calls the functions
 
 set -u
 cd "$(dirname "$0")/.." || exit 1
 root=$(realpath -m "${B:-build}/debian13")
 logs=${B:-build}/check/debian13
 tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key gso}
-. scripts/lib-tap.sh
+. selftests/tap.sh
 
 # inside COMMAND: run a shell command in the Debian 13 chroot. Its mounts belong to a private
 # namespace, so they disappear when the command ends.
@@ -78,33 +78,30 @@ install_backports_kernel()
 run()
 {
 	case $1 in
-	deps) step deps "deps.sh installs what is needed" inside scripts/deps.sh ;;
+	deps) check_logged "$logs/deps" "deps.sh installs what is needed" inside scripts/deps.sh ;;
 	build)
-		step build "everything builds without a warning" \
+		check_logged "$logs/build" "everything builds without a warning" \
 			inside "make -s -j$(nproc) WERROR=1 all"
 		;;
 	kernel)
-		step headers "trixie-backports has a kernel" install_backports_kernel &&
-			step kernel "Linux $kernel: $tests" \
+		check_logged "$logs/headers" "trixie-backports has a kernel" install_backports_kernel &&
+			check_logged "$logs/kernel" "Linux $kernel: $tests" \
 				inside "KERNELS=$kernel scripts/check-kernels.sh $tests"
 		;;
-	demo) step demo "make demo" inside 'make demo' ;;
-	*) step usage "$1 is a step" false ;;
+	demo) check_logged "$logs/demo" "make demo" inside 'make demo' ;;
+	*) check_logged "$logs/usage" "$1 is a step" false ;;
 	esac
 }
 
 run_all()
 {
-	step bootstrap "Debian 13 is bootstrapped" bootstrap &&
-		step sources "the sources are copied" copy_sources || return 1
+	check_logged "$logs/bootstrap" "Debian 13 is bootstrapped" bootstrap &&
+		check_logged "$logs/sources" "the sources are copied" copy_sources || return 1
 	for name in ${STEPS:-deps build kernel demo}; do
 		run "$name" || return 1
 	done
 }
 
-if [ "$(id -u)" -ne 0 ]; then
-	echo "1..0 # SKIP debootstrap and chroot need root"
-	exit 0
-fi
+[ "$(id -u)" -eq 0 ] || skip_all "debootstrap and chroot need root"
 run_all
-finish
+done_testing

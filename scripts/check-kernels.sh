@@ -18,22 +18,8 @@ if [ "${1-}" = -i ]; then
 fi
 tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key encrypt}
 log=$B/check/other-kernels
-count=0 bad=0
+. selftests/tap.sh
 mkdir -p "$log"
-
-# result STATUS NAME [LOG]: print a TAP result, and on failure the end of the file LOG.
-result()
-{
-	count=$((count + 1))
-	if [ "$1" -eq 0 ]; then
-		echo "ok $count - $2"
-	else
-		bad=1
-		echo "not ok $count - $2"
-		[ -z "${3-}" ] || tail -n 40 "$3" | sed 's/^/# /'
-	fi
-	return "$1"
-}
 
 # Print the kernel version on which the newest metapackage linux-headers-X.Y-cloud-amd64 depends.
 # The metapackage of the default kernel has no X.Y in its name, so it is not a candidate.
@@ -110,7 +96,7 @@ run()
 inputs()
 {
 	echo "$kernels"
-	find Makefile kmod uapi userspace scripts/vm selftests/lib*.sh selftests/run.sh \
+	find Makefile kmod uapi userspace scripts/vm selftests/*.sh \
 		scripts/kselftest.sh scripts/check-kernels.sh selftests/kselftest/*/*.[ch] -type f \
 		! -name '*.pyc'
 	for test in $tests; do
@@ -118,21 +104,20 @@ inputs()
 	done
 }
 
-choose >"$log/apt" 2>&1 || { echo "Bail out! apt knows of no other kernel (see $log/apt)"; exit 1; }
+choose >"$log/apt" 2>&1 || bail "apt knows of no other kernel (see $log/apt)"
 if [ -n "$inputs" ]; then
 	inputs
 	exit
 fi
 for ver in $kernels; do
 	headers "$ver" >"$log/$ver.headers" 2>&1
-	result $? "$ver: headers" "$log/$ver.headers" || continue
+	ok $? "$ver: headers" "$log/$ver.headers" || continue
 	scripts/vm/fetch-kernel "$ver" >"$log/$ver.image" 2>&1
-	result $? "$ver: image" "$log/$ver.image" || continue
+	ok $? "$ver: image" "$log/$ver.image" || continue
 	build "$ver" >"$log/$ver.build" 2>&1 && clean "$log/$ver.build" >/dev/null
-	result $? "$ver: pbft.ko is built without warnings" "$log/$ver.build" || continue
+	ok $? "$ver: pbft.ko is built without warnings" "$log/$ver.build" || continue
 	run "$ver" >"$log/$ver.tests" 2>&1
-	result $? "$ver: $tests" "$log/$ver.tests"
+	ok $? "$ver: $tests" "$log/$ver.tests"
 	sed -n 's/^# \([a-z_0-9]*: .* after .*\)/# \1/p' "$log/$ver.tests"
 done
-echo "1..$count"
-exit $bad
+done_testing

@@ -5,7 +5,7 @@
 #
 # DKMS uses private trees below build/install, so the host is not changed. The result is booted
 # in a VM. Documentation/start/install.rst describes the same commands.
-# shellcheck disable=SC2317 # the functions are called through ok()
+# shellcheck disable=SC2317 # the functions are called through check()
 
 set -u
 cd "$(dirname "$0")/.." || exit 1
@@ -13,7 +13,8 @@ B=${B:-build}
 out=$PWD/$B/install
 ver=${KVER:-$(scripts/vm/kernel-version)} || exit 1
 version=$(sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/shared/release.h)
-count=0 bad=0
+. selftests/tap.sh
+tap_log=$out/log
 PATH=$PATH:/usr/sbin:/sbin
 
 # Print the inputs of this test for scripts/once.py.
@@ -23,22 +24,6 @@ if [ "${1-}" = -i ]; then
 	echo "$ver"
 	exec dkms --version
 fi
-
-# ok NAME COMMAND...: run the command as one TAP test, and show its output if it fails.
-ok()
-{
-	local name=$1
-	shift
-	count=$((count + 1))
-	if "$@" >"$out/log" 2>&1; then
-		echo "ok $count - $name"
-	else
-		bad=1
-		echo "not ok $count - $name"
-		tail -n 30 "$out/log" | sed 's/^/# /'
-		return 1
-	fi
-}
 
 # Run dkms on a system whose files are below $out/root.
 dkms_()
@@ -97,23 +82,22 @@ autoload()
 rm -rf "$out"
 mkdir -p "$out/root/var/lib/dkms" "$out/root/usr/src" \
 	"$out/root/lib/modules/$ver"
-command -v dkms >/dev/null || { echo "Bail out! no dkms: scripts/deps.sh install"; exit 1; }
-ok 'make install' make -s install DESTDIR="$out/root" PREFIX=/usr/local
+command -v dkms >/dev/null || bail "no dkms: scripts/deps.sh install"
+check 'make install' make -s install DESTDIR="$out/root" PREFIX=/usr/local
 for program in pbftctl pbftd pbft-kv; do
-	ok "  $program" test -x "$out/root/usr/local/bin/$program"
+	check "  $program" test -x "$out/root/usr/local/bin/$program"
 done
-ok 'make dkms-install' make -s dkms-install DESTDIR="$out/root" PREFIX_SRC=/usr/src
-ok 'dkms add' dkms_ add "pbft/$version"
-ok 'dkms build' dkms_ build "pbft/$version"
-ok 'dkms install' dkms_ install "pbft/$version" --force
+check 'make dkms-install' make -s dkms-install DESTDIR="$out/root" PREFIX_SRC=/usr/src
+check 'dkms add' dkms_ add "pbft/$version"
+check 'dkms build' dkms_ build "pbft/$version"
+check 'dkms install' dkms_ install "pbft/$version" --force
 ko=$(built)
 case $ko in
 *.xz) xz -dk "$ko"; ko=${ko%.xz} ;;
 esac
-ok 'modinfo is complete' modinfo_is_complete
-ok 'it can be signed' sign
-ok 'loaded when asked for, unsigned' autoload "$ko"
-ok 'loaded when asked for, signed' autoload "$out/signed.ko"
-ok 'dkms remove' dkms_ remove "pbft/$version"
-echo "1..$count"
-exit $bad
+check 'modinfo is complete' modinfo_is_complete
+check 'it can be signed' sign
+check 'loaded when asked for, unsigned' autoload "$ko"
+check 'loaded when asked for, signed' autoload "$out/signed.ko"
+check 'dkms remove' dkms_ remove "pbft/$version"
+done_testing

@@ -22,7 +22,7 @@ set -u
 cd "$(dirname "$0")/.." || exit 1
 B=${B:-build}
 out=$B/static
-count=0 bad=0
+. selftests/tap.sh
 mkdir -p "$out"
 
 # checkpatch rules that are disabled for all C code, and why:
@@ -56,15 +56,8 @@ usage()
 # LOG.
 result()
 {
-	count=$((count + 1))
-	if [ "$1" -eq 0 ]; then
-		echo "ok $count - $2"
-	else
-		bad=1
-		echo "not ok $count - $2"
-		grep -E 'error|warning|ERROR|WARNING|CHECK|^In |:[0-9]+:' "$3" | head -n 40 |
-			sed 's/^/# /'
-	fi
+	ok "$1" "$2" ||
+		grep -E 'error|warning|ERROR|WARNING|CHECK|^In |:[0-9]+:' "$3" | head -n 40 | sed 's/^/# /'
 }
 
 # List the tracked and unignored files. Outside of a usable git tree, list all but build output.
@@ -308,5 +301,4 @@ for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell python lua laye
 	*) usage >&2; exit 2 ;;
 	esac
 done
-echo "1..$count"
-exit $bad
+done_testing

@@ -29,7 +29,7 @@ need_disks()
 	modprobe -a loop dm-mod dm-flakey dm-log-writes >"$T/check" 2>&1
 	if ! dmsetup targets 2>>"$T/check" | grep -q log-writes; then
 		diag "$(cat "$T/check")"
-		ok 0 "faulty disks # SKIP this kernel has no device-mapper with its log-writes"
+		skip "faulty disks" "this kernel has no device-mapper with its log-writes"
 		exit 0
 	fi
 	need losetup mkfs.ext4 disk-log

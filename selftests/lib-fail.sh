@@ -20,7 +20,7 @@ need_injection()
 {
 	if [ ! -d $debug/failslab ] || [ ! -d $debug/fail_page_alloc ] ||
 	   [ ! -e /proc/self/fail-nth ]; then
-		ok 0 "failing allocations # SKIP this kernel has no fault injection"
+		skip "failing allocations" "this kernel has no fault injection"
 		exit 0
 	fi
 	control verbose 0
@@ -47,7 +47,7 @@ end_failsites()
 need_failsites()
 {
 	if [ ! -d $debug/kprobes ]; then
-		ok 0 "failing allocations # SKIP this kernel has no kprobes"
+		skip "failing allocations" "this kernel has no kprobes"
 		exit 0
 	fi
 	trap end_failsites EXIT

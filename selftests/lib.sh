@@ -10,66 +10,29 @@
 # behaviours in $TRAITS; and x, a replica that is not started.
 
 set -u
+# The script that sources this file is one or two directories below it.
+LIB_DIR=$(dirname "$0")/..
+[ -f "$LIB_DIR/lib-clients.sh" ] || LIB_DIR=$LIB_DIR/..
+# shellcheck source-path=SCRIPTDIR source=tap.sh
+. "$LIB_DIR/tap.sh"
 NS=pb$$-
 T=$(mktemp -d "${TMPDIR:-/tmp}/pbft-test.XXXXXX") || exit 1
 DEADLINE=${DEADLINE:-120}	# seconds that any step may take on a slow machine
 WAIT_MAX=$((DEADLINE * 5))	# seconds after which a step counts as hung, even on a busy machine
 # The seed of the test's random choices. Set it to replay a run.
 SEED=${SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
-# The pause of wait_until grows during this many attempts. Benchmarks keep the shortest pause.
-SLOWER=0
-case $0 in */kselftest/*) SLOWER=18 ;; esac
+tap_log=$T/check
+# Each attempt of wait_until starts programs, which is slow under emulation. Benchmarks need a short
+# pause all the same.
+tap_longest_pause=10
+case $0 in */kselftest/*) tap_longest_pause=70 ;; esac
 PORT=7000
 FAMILY=4
 CLIENTS=100-109
 NAME=r
-TEST_N=0
-TEST_BAD=0
 TEST_PIDS=
 TEST_NETNS=
 KINDS=
-
-diag()
-{
-	echo "$*" | sed 's/^/# /'
-}
-
-# ok STATUS DESCRIPTION: print a TAP result, which is "ok" if STATUS is 0, and return STATUS
-ok()
-{
-	TEST_N=$((TEST_N + 1))
-	if [ "$1" -eq 0 ]; then
-		echo "ok $TEST_N - $2"
-	else
-		echo "not ok $TEST_N - $2"
-		TEST_BAD=1
-	fi
-	return "$1"
-}
-
-# check DESCRIPTION COMMAND...: run the command as one TAP test, and show its output if it fails
-check()
-{
-	what=$1
-	shift
-	"$@" >"$T/check" 2>&1
-	ok $? "$what" || {
-		diag "$*" | cut -c 1-200
-		sed 's/^/#   /' "$T/check" | cut -c 1-200 | head -n 40
-		return 1
-	}
-}
-
-# check_is DESCRIPTION GOT WANTED: a TAP test that passes if the two strings are equal
-check_is()
-{
-	[ "$2" = "$3" ]
-	ok $? "$1" || {
-		diag "got:    $2"
-		diag "wanted: $3"
-		return 1
-	}
-}
 
 # refused MESSAGE COMMAND...: succeed if the command fails with this error message
 refused()
@@ -89,25 +52,10 @@ run_tap()
 {
 	"$@" >"$T/tap" 2>&1
 	code=$?
-	while IFS= read -r line; do
-		case $line in
-		ok\ *) ok 0 "${line#* - }" ;;
-		not\ ok\ *) ok 1 "${line#* - }" ;;
-		1..*) ;;
-		\#*) echo "$line" ;;
-		*) diag "$line" ;;
-		esac
-	done <"$T/tap"
+	relay_tap <"$T/tap"
 	check_is "the test program ran all its planned tests" \
 		"$(grep -c '^\(not \)\{0,1\}ok ' "$T/tap")" "$(sed -n 's/^1\.\.//p' "$T/tap")"
 	grep -q '^not ok ' "$T/tap" || check_is "the test program exits with status 0" "$code" 0
-}
-
-# Abort the test, because the remaining checks cannot run.
-bail()
-{
-	ok 1 "$1"
-	exit 1
 }
 
 finish()
@@ -115,11 +63,11 @@ finish()
 	status=$?
 	trap - EXIT
 	cleanup
-	[ "$TEST_BAD" -eq 0 ] || status=1
-	if [ "$TEST_BAD" -ne 0 ]; then
+	if [ "$tap_failed" -ne 0 ]; then
+		status=1
 		show_logs
 	fi
-	echo "1..$TEST_N"
+	print_plan
 	rm -rf "$T"
 	exit $status
 }
@@ -132,14 +80,6 @@ show_logs()
 		[ -s "$log" ] || continue
 		diag "$(basename "$log"), last lines:"
 		tail -n 15 "$log" | sed 's/^/#   /'
-	done
-}
-
-need()
-{
-	for program; do
-		command -v "$program" >/dev/null && continue
-		bail "this test needs the program $program"
 	done
 }
 
@@ -161,19 +101,10 @@ now()
 	echo "${up%.*}${up#*.}0"
 }
 
-# wait_until COMMAND...: repeat it until it succeeds or the deadline passes. Each attempt starts
-# programs, which is slow under emulation, so the pause grows from 0.1 to 0.7 seconds.
+# wait_until COMMAND...: repeat it until it succeeds or the deadline passes
 wait_until()
 {
-	local up wait_end wait_looks=0
-	read -r up _ </proc/uptime
-	wait_end=$((${up%.*} + WAIT_MAX + 1))
-	until "$@"; do
-		read -r up _ </proc/uptime
-		[ "${up%.*}" -lt $wait_end ] || return 1
-		wait_looks=$((wait_looks + (wait_looks < SLOWER)))
-		sleep 0.$((1 + wait_looks / 3))
-	done
+	within "$WAIT_MAX" "$@"
 }
 
 # background LOG COMMAND...: start it and set PID; it is killed when the test ends
@@ -680,8 +611,5 @@ same_checkpoint()
 	same checkpoint checkpoint_digest "$@"
 }
 
-# The script that sources this file is one or two directories below it.
-LIB_DIR=$(dirname "$0")/..
-[ -f "$LIB_DIR/lib-clients.sh" ] || LIB_DIR=$LIB_DIR/..
 # shellcheck source-path=SCRIPTDIR source=lib-clients.sh
 . "$LIB_DIR/lib-clients.sh"

@@ -14,16 +14,10 @@ flavour=${1:?usage: scripts/kernels/check.sh FLAVOUR [TEST...]}
 shift
 here=scripts/kernels
 B=${B:-build}
-count=0 bad=0
+. selftests/tap.sh
 tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT
 trap 'exit 1' HUP INT TERM
-
-bail()
-{
-	echo "Bail out! $*"
-	exit 1
-}
 
 # Print the bugs that a flavour must detect, each with a regular expression for its report.
 bugs()
@@ -65,26 +59,15 @@ detects()	# BUG REPORT
 	[ $status -eq $want ] && grep -qE "$2" "$tmp/out"
 }
 
-result()	# STATUS NAME
-{
-	count=$((count + 1))
-	if [ "$1" -eq 0 ]; then
-		echo "ok $count - $2"
-	else
-		bad=1
-		echo "not ok $count - $2"
-	fi
-}
-
 plant()
 {
 	local bug report
 	while IFS=$'\t' read -r bug report <&3; do
 		detects "$bug" "$report" >"$tmp/why"
-		result $? "$flavour: the kernel reports $bug" || true
+		ok $? "$flavour: the kernel reports $bug"
 		[ -s "$tmp/why" ] && { cat "$tmp/why"; tail -n 40 "$tmp/out"; } | sed 's/^/# /'
 	done 3< <(bugs)
-	echo "1..$count"
+	print_plan
 }
 
 build || { tail -n 20 "$tmp/build" | sed 's/^/# /'; bail "no kernel or module: $flavour"; }
@@ -93,6 +76,7 @@ cpus=2
 [ "$flavour" != uml ] || cpus=1
 
 [ "${PLANT:-}" = no ] || plant
+bad=$tap_failed
 [ "${PLANT:-}" = only ] && exit $bad
 export FLAVOUR=$flavour
 if [ $# -gt 0 ]; then

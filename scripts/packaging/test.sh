@@ -7,7 +7,7 @@
 # The packages are installed into a freshly bootstrapped Debian, which a VM boots with systemd:
 # see guest/. DKMS builds the module outside the VM, because that would take minutes under
 # emulation. Prints TAP.
-# shellcheck disable=SC2317 # the functions are called through ok()
+# shellcheck disable=SC2317 # the functions are called through check()
 
 set -u
 cd "$(dirname "$0")/../.." || exit 1
@@ -26,33 +26,13 @@ out=$PWD/$B/packages
 root=$out/root
 base=$out/base-$(echo "$base_packages" | sha256sum | cut -c 1-12).tar
 version=$(sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/shared/release.h)
-count=0 bad=0
-
-# say STATUS NAME: print a TAP result, which is "ok" if STATUS is 0.
-say()
-{
-	count=$((count + 1))
-	[ "$1" -eq 0 ] || { bad=1; printf 'not '; }
-	echo "ok $count - $2"
-}
-
-# ok NAME COMMAND...: run the command as one TAP test, and show its output if it fails.
-ok()
-{
-	local name=$1 status
-	shift
-	"$@" >"$out/log" 2>&1
-	status=$?
-	say $status "$name"
-	[ $status -eq 0 ] || tail -n 30 "$out/log" | sed 's/^/# /'
-	return $status
-}
+. selftests/tap.sh
+tap_log=$out/log
 
 finish()
 {
 	rm -rf "$root" "$out/disk" "$out/next"
-	echo "1..$count"
-	exit $bad
+	done_testing
 }
 
 clean_debian()
@@ -145,7 +125,7 @@ cluster_disk()
 cluster()
 {
 	python3 -B scripts/packaging/cluster.py "$out/disk" >"$out/guest" 2>&1
-	say $? "the test on four VMs has ended"
+	ok $? "the test on four VMs has ended"
 	guest_results
 }
 
@@ -153,47 +133,38 @@ cluster()
 guest()
 {
 	scripts/vm/vm boot "$out/disk" "$@" >"$out/guest" 2>&1
-	say $? "the VM has ended by itself"
+	ok $? "the VM has ended by itself"
 	guest_results
 }
 
-# Report the unnumbered TAP results from the VMs as results of this script.
+# Report the results from the VMs as results of this script.
 guest_results()
 {
-	local line
-	while IFS= read -r line; do
-		line=${line%$'\r'}
-		case $line in
-		'ok - '*) say 0 "${line#* - }" ;;
-		'not ok - '*) say 1 "${line#* - }" ;;
-		*) echo "# ${line#\# }" ;;
-		esac
-	done <"$out/guest"
+	relay_tap < <(tr -d '\r' <"$out/guest")
 }
 
 if [ "$(id -u)" -ne 0 ] || ! unshare -m true; then
-	echo '1..0 # SKIP only root can install packages'
-	exit 0
+	skip_all 'only root can install packages'
 fi
 mkdir -p "$out"
 rm -rf "$root"
 trap finish EXIT
 trap 'exit 1' HUP INT TERM
-ok 'make deb' make -s deb B="$B" || exit
+check 'make deb' make -s deb B="$B" || exit
 # Suppress lintian's warning that the upload closes no bug, which applies only to uploads to Debian.
-ok 'lintian: neither errors nor warnings' lintian --allow-root --fail-on error,warning \
+check 'lintian: neither errors nor warnings' lintian --allow-root --fail-on error,warning \
 	--suppress-tags initial-upload-closes-no-bugs "$B"/deb/*.changes
-ok 'a clean Debian' clean_debian || exit
-ok 'the packages and what they need are installed' installed || exit
-ok 'DKMS has built the module' module_built || exit
-ok 'a disk for four VMs' cluster_disk || exit
+check 'a clean Debian' clean_debian || exit
+check 'the packages and what they need are installed' installed || exit
+check 'DKMS has built the module' module_built || exit
+check 'a disk for four VMs' cluster_disk || exit
 cluster
 [ "${1-}" != --cluster ] || exit
-ok 'another revision of the packages' next_revision || exit
-ok 'that of the module takes the place of the first' module_upgraded
-ok 'and is built, too' module_built || exit
-ok 'a program in C is built with libpbft-dev' example_built
-ok 'a disk for the VM' disk || exit
+check 'another revision of the packages' next_revision || exit
+check 'that of the module takes the place of the first' module_upgraded
+check 'and is built, too' module_built || exit
+check 'a program in C is built with libpbft-dev' example_built
+check 'a disk for the VM' disk || exit
 guest --init /root/first-start --timeout 900
 guest --smp 2 --timeout 2400
-ok 'all tests in the VM ran' grep -q 'the guest is done' "$out/guest"
+check 'all tests in the VM ran' grep -q 'the guest is done' "$out/guest"

@@ -13,7 +13,9 @@ fi
 export VM_CLUSTER=test-$$ VM_TEST_MARK=mark-$$
 tmp=$(mktemp -d)
 clusters=${VM_DIR:-$here/../../build/vm}/cluster
-count=0 failed=0
+# shellcheck source=selftests/tap.sh
+. "$here/../../selftests/tap.sh"
+tap_log=$tmp/log tap_longest_pause=50
 
 finish()
 {
@@ -26,21 +28,6 @@ trap 'exit 1' HUP INT TERM
 vm()
 {
 	timeout -k 10 240 "$here/vm" "$@"
-}
-
-# ok NAME CMD...: run the command as one TAP test, which passes if it succeeds.
-ok()
-{
-	local name=$1
-	shift
-	count=$((count + 1))
-	if "$@" > "$tmp/log" 2>&1; then
-		echo "ok $count - $name"
-	else
-		failed=$((failed + 1))
-		echo "not ok $count - $name"
-		sed 's/^/# /' "$tmp/log"
-	fi
 }
 
 # status N CMD...: succeed if the command exits with status N.
@@ -82,16 +69,13 @@ ours()
 	done 2>/dev/null
 }
 
+none() { [ -z "$(ours)" ]; }
+
 none_left()
 {
-	local tries=100
-	until [ -z "$(ours)" ]; do
-		if [ $((tries--)) -eq 0 ]; then
-			echo "left behind: $(ours)"
-			return 1
-		fi
-		sleep 0.2
-	done
+	within 20 none && return
+	echo "left behind: $(ours)"
+	return 1
 }
 
 killed_runner()
@@ -164,17 +148,6 @@ ended_early()
 	END
 }
 
-# becomes SECONDS CMD...: repeat the command until it succeeds, or fail after SECONDS.
-becomes()
-{
-	local end=$((SECONDS + $1))
-	shift
-	until "$@"; do
-		[ $SECONDS -lt $end ] || return 1
-		sleep 1
-	done
-}
-
 # ping_from NAME ARGS...: send one ping from the guest NAME.
 ping_from()
 {
@@ -208,56 +181,56 @@ shared()
 
 echo "TAP version 13"
 
-ok "run: output" output "a  b" vm run -- echo "a  b"
-ok "run: nonzero status" status 7 vm run -- sh -c 'exit 7'
-ok "run: status of a command that is not there" status 127 vm run -- nonesuch
+check "run: output" output "a  b" vm run -- echo "a  b"
+check "run: nonzero status" status 7 vm run -- sh -c 'exit 7'
+check "run: status of a command that is not there" status 127 vm run -- nonesuch
 echo content > "$tmp/file"
-ok "run: a file taken along" output content vm run --file "$tmp/file:/etc/x/file" -- cat /etc/x/file
-ok "run: two vCPUs" output 2 vm run --smp 2 -- nproc
-ok "run: timeout" status 124 vm run --timeout 4 -- sleep 100
-ok "run: timeout leaves no process" none_left
-ok "run: a kernel warning fails" status 120 vm run -- \
+check "run: a file taken along" output content vm run --file "$tmp/file:/etc/x/file" -- cat /etc/x/file
+check "run: two vCPUs" output 2 vm run --smp 2 -- nproc
+check "run: timeout" status 124 vm run --timeout 4 -- sleep 100
+check "run: timeout leaves no process" none_left
+check "run: a kernel warning fails" status 120 vm run -- \
 	sh -c 'echo "WARNING: planted" > /dev/kmsg'
-ok "run: unless allowed" status 3 vm run --allow-splat -- \
+check "run: unless allowed" status 3 vm run --allow-splat -- \
 	sh -c 'echo "WARNING: planted" > /dev/kmsg; exit 3'
-ok "run: the same text in the command's output is not a kernel warning" status 0 vm run -- \
+check "run: the same text in the command's output is not a kernel warning" status 0 vm run -- \
 	echo "WARNING: mine"
-ok "run: a race within the kernel itself is ignored" status 0 vm run -- \
+check "run: a race within the kernel itself is ignored" status 0 vm run -- \
 	sh -c 'echo "BUG: KCSAN: data-race in f [bridge] / g" > /dev/kmsg'
-ok "run: a race with the kernel is" status 120 vm run -- \
+check "run: a race with the kernel is" status 120 vm run -- \
 	sh -c 'echo "BUG: KCSAN: data-race in f / g [pbft]" > /dev/kmsg'
-ok "run: panic" status 121 vm run -- sh -c 'echo c > /proc/sysrq-trigger'
-ok "run: power-off is no success" status 121 vm run -- poweroff -f
-ok "run: a killed runner leaves no process" killed_runner
-ok "run: --icount repeats to the byte" repeats
+check "run: panic" status 121 vm run -- sh -c 'echo c > /proc/sysrq-trigger'
+check "run: power-off is no success" status 121 vm run -- poweroff -f
+check "run: a killed runner leaves no process" killed_runner
+check "run: --icount repeats to the byte" repeats
 
-ok "up: two replicas and a client" vm up 2 --client 1
-ok "up: again is refused" status 125 vm up 2
-ok "exec: guests reach each other" ping_from r0 r1
-ok "exec: over IPv6, and the client" ping_from c0 fd00::2
-ok "exec: status" status 9 vm exec r0 -n -- sh -c 'exit 9'
-ok "exec: standard input" output WORD piped
-ok "exec: a command that ends before its input does" status 7 ended_early
-ok "exec: many at once" at_once
-ok "exec: timeout" status 124 vm exec r0 -n --timeout 1 -- sleep 100
-ok "exec: timeout ends the command" fails vm exec r0 -n -- pidof sleep
-ok "push and pull" round_trip
+check "up: two replicas and a client" vm up 2 --client 1
+check "up: again is refused" status 125 vm up 2
+check "exec: guests reach each other" ping_from r0 r1
+check "exec: over IPv6, and the client" ping_from c0 fd00::2
+check "exec: status" status 9 vm exec r0 -n -- sh -c 'exit 9'
+check "exec: standard input" output WORD piped
+check "exec: a command that ends before its input does" status 7 ended_early
+check "exec: many at once" at_once
+check "exec: timeout" status 124 vm exec r0 -n --timeout 1 -- sleep 100
+check "exec: timeout ends the command" fails vm exec r0 -n -- pidof sleep
+check "push and pull" round_trip
 vm net partition r0 r1,c0
-ok "net: partition" fails ping_from r0 r1
+check "net: partition" fails ping_from r0 r1
 vm net heal
-ok "net: heal" becomes 60 ping_from r0 r1
-ok "disk: written" vm exec r1 -n -- sh -c 'echo kept > /var/lib/pbft/x; sync'
-ok "kill" vm kill r1
-ok "kill: it is off" status 121 vm exec r1 -n -- true
-ok "start" vm start r1
-ok "start: the disk is as it was" output kept vm exec r1 -n -- cat /var/lib/pbft/x
-ok "splats: none" vm splats
+check "net: heal" within 60 ping_from r0 r1
+check "disk: written" vm exec r1 -n -- sh -c 'echo kept > /var/lib/pbft/x; sync'
+check "kill" vm kill r1
+check "kill: it is off" status 121 vm exec r1 -n -- true
+check "start" vm start r1
+check "start: the disk is as it was" output kept vm exec r1 -n -- cat /var/lib/pbft/x
+check "splats: none" vm splats
 vm exec c0 -n -- sh -c 'echo "BUG: planted" > /dev/kmsg'
-ok "splats: found" status 120 vm splats
-ok "down" vm down
-ok "down: no process left" none_left
-ok "up: ends by itself after its lifetime" lifetime_ends
-ok "share: a VM that dies fails one test" shared
+check "splats: found" status 120 vm splats
+check "down" vm down
+check "down: no process left" none_left
+check "up: ends by itself after its lifetime" lifetime_ends
+check "share: a VM that dies fails one test" shared
 
-echo "1..$count"
-[ $failed -eq 0 ]
+print_plan
+[ "$tap_failed" -eq 0 ]

@@ -7,7 +7,6 @@ if [ "${1-}" = -i ]; then
 		selftests/sim selftests/unit -type f ! -name '*.pyc'
 	exec gcc --version
 fi
-echo 1..1
-make -s coverage B="${B:-build}" && echo 'ok 1 - each line of the core is reached, or justified' && exit
-echo 'not ok 1 - each line of the core is reached, or justified'
-exit 1
+. selftests/tap.sh
+check 'each line of the core is reached, or justified' make -s coverage B="${B:-build}"
+done_testing

@@ -52,7 +52,7 @@ row()
 		'BEGIN { printf "%-34s %10s %10s %6.2f  %s\n", name, a, b, a / b, target }'
 }
 
-needs go etcd etcdctl h2load
+skip_without go etcd etcdctl h2load
 build_generator
 
 first_daemon=pbftd journal_size=256M log_settings=

@@ -7,7 +7,7 @@
 # shellcheck source=selftests/etcd/lib.sh
 . "$USER_TEST/selftests/etcd/lib.sh"
 
-needs etcd
+skip_without etcd
 needs_modules etcd3
 seed=${SEED:-$$}
 echo "# SEED=$seed"

@@ -11,8 +11,8 @@ tests=/usr/share/gocode/src/go.etcd.io/etcd/clientv3/integration
 work=$bin/../etcd-go
 harness=$work/src/go.etcd.io/etcd/integration
 
-needs go
-[ -d $tests ] || { echo '1..0 # SKIP golang-etcd-server-dev is not installed'; exit 0; }
+skip_without go
+[ -d $tests ] || skip_all 'golang-etcd-server-dev is not installed'
 mkdir -p "$harness" && cp "$USER_TEST/selftests/etcd/integration.go" "$harness" || exit 1
 (
 	cd $tests &&
@@ -35,11 +35,11 @@ for name in $("$work/tests" -test.list "${1:-.}"); do
 	esac
 	if ! "$work/tests" -test.v -test.timeout 5m -test.run "^$name\$" >out 2>&1; then
 		head -n 20 out | cut -c 1-300 | sed 's/^/# /'
-		ok "$name" 1
+		ok 1 "$name"
 	elif grep -q -e '^--- SKIP' out; then
 		skip "$name" "$(sed -n 's/^ *[a-z_]*\.go:[0-9]*: //p' out | tail -n 1)"
 	else
-		ok "$name" 0
+		ok 0 "$name"
 	fi
 done
 done_testing

@@ -60,7 +60,7 @@ diagnosed() { doctor >findings 2>&1; grep -q 'wrong results' findings; }
 no_events() { api /api/v1/namespaces/demo/events | grep -q '"items": \[\]'; }
 compacted() { ! ctl get --rev 2 none >/dev/null 2>&1 || ! sleep 1; }
 
-needs kube-apiserver kubectl etcdctl openssl curl
+skip_without kube-apiserver kubectl etcdctl openssl curl
 token=$(openssl rand -hex 16) server=https://127.0.0.1:$api_port
 echo "$token,admin,1,system:masters" >tokens.csv
 openssl req -x509 -newkey rsa:2048 -nodes -keyout sa.key -subj /CN=demo -days 2 -out tls.crt \
@@ -99,11 +99,11 @@ kill_primary
 check "kubectl creates 10 more objects" configmaps 21 30
 k label configmap c1 changed=yes >/dev/null && k delete configmap c2 >/dev/null
 within 120 watched DELETED 1 && watched MODIFIED 1 && watched ADDED 30
-ok "the same watch reports each creation, change and deletion once" $?
+ok $? "the same watch reports each creation, change and deletion once"
 echo '{"apiVersion": "v1", "kind": "Event", "metadata": {"name": "e"},
 	"involvedObject": {"namespace": "demo"}}' | k create --validate=false -f - >/dev/null &&
 	within 120 no_events
-ok "an event expires with its lease" $?
+ok $? "an event expires with its lease"
 
 echo "# Restarting pbft-etcd, and kube-apiserver without its cache."
 kill -9 "$apiserver" "$gateway"
@@ -115,7 +115,7 @@ check "kube-apiserver without its cache lists all objects in pages" within 300 p
 check "kube-apiserver compacts the history" within 120 compacted
 check "the large object is intact" large_is_intact
 grep -q genuine seen && ! grep -q forgery seen watch apiserver.log
-ok "kubectl has never seen a forged object" $?
+ok $? "kubectl has never seen a forged object"
 memory=$(sed -n 's/^VmHWM:[^0-9]*\([0-9]*\).*/\1/p' "/proc/$gateway/status")
 check "the gateway has used $((memory / 1024)) MiB of memory" [ "$memory" -lt 97000 ]
 kill -9 "$apiserver"

@@ -9,21 +9,12 @@ endpoint=127.0.0.1:$port
 # Use Debian's interpreter, because another python3 in PATH would not find Debian's Python modules.
 python=/usr/bin/python3
 
-# needs PROGRAM...: skip the whole test if one is missing
-needs()
-{
-	for program; do
-		command -v "$program" >/dev/null ||
-			{ echo "1..0 # SKIP there is no $program"; exit 0; }
-	done
-}
-
 # needs_modules MODULE...: skip the whole test if one of these Python modules is missing
 needs_modules()
 {
 	for module; do
 		$python -c "from importlib import util; exit(not util.find_spec('$module'))" ||
-			{ echo "1..0 # SKIP Python has no module $module"; exit 0; }
+			skip_all "Python has no module $module"
 	done
 }
 
@@ -113,12 +104,12 @@ cases()
 	status=$?
 	while IFS= read -r line; do
 		case $line in
-		'pass '*) ok "${line#pass }" 0 ;;
-		'fail '*) ok "${line#fail }" 1 ;;
+		'pass '*) ok 0 "${line#pass }" ;;
+		'fail '*) ok 1 "${line#fail }" ;;
 		*) printf '# %s\n' "$line" ;;
 		esac
 	done <cases.out
-	[ $status -eq 0 ] || ok "$script ends with status $status" 1
+	[ $status -eq 0 ] || ok 1 "$script ends with status $status"
 }
 
 # Start one member of etcd, and set $etcd to its endpoint.

@@ -11,7 +11,7 @@ old() { etcdctl --endpoints "$etcd" --dial-timeout 120s --command-timeout 120s "
 same() { ctl get --prefix '' >new && old get --prefix '' | cmp -s - new; }
 performs() { ctl check perf >report 2>&1; grep -q Throughput report && ! grep -q errors report; }
 
-needs etcd etcdctl
+skip_without etcd etcdctl
 start_cluster
 start_gateway
 start_etcd

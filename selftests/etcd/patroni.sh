@@ -40,8 +40,8 @@ sql() { psql -XAtq -h 127.0.0.1 -p $((port + 20 + $1)) -U postgres -c "$2" 2>/de
 answers() { [ "$(sql "$1" "$2")" = "$3" ] || ! sleep 1; }
 leader() { ctl get /service/demo/leader --print-value-only; }
 
-needs patroni postgres psql etcdctl
-unshare --map-user=nobody true 2>/dev/null || { echo '1..0 # SKIP no user namespaces'; exit 0; }
+skip_without patroni postgres psql etcdctl
+unshare --map-user=nobody true 2>/dev/null || skip_all 'no user namespaces'
 export FORGE=alpha:gamma
 start_cluster
 start_gateway --auto-compaction-retention 10s
@@ -69,5 +69,5 @@ check "the second Patroni node holds the leader key after the failover" prints g
 check "the new Patroni leader has all rows" \
 	prints 6 sql 2 'insert into t values (3); select sum(n) from t'
 check "the gateway has compacted the history" fails_with 'has been compacted' ctl get none --rev 2
-[ "$bad" -eq 0 ] || tail -n 20 alpha.log gamma.log | sed 's/^/# /'
+[ "$tap_failed" -eq 0 ] || tail -n 20 alpha.log gamma.log | sed 's/^/# /'
 done_testing

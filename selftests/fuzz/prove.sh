@@ -20,6 +20,8 @@
 
 here=$(cd "$(dirname "$0")" && pwd)
 top=$(cd "$here/../.." && pwd)
+# shellcheck source=selftests/tap.sh
+. "$here/../tap.sh"
 B=${B:-$top/build}
 SUITE=${PROVE_SUITE:-trixie}
 LIMIT=${PROVE_LIMIT:-3600}	# the time limit of one proof, in seconds
@@ -189,9 +191,8 @@ if [ -z "${CBMC:-}" ]; then
 	elif [ -x "$dir/cbmc" ] || why=$(fetch_cbmc); then
 		CBMC=$dir/cbmc
 	else
-		echo "ok 1 - pbft_wire_check() stays within the datagram # SKIP no CBMC: $why"
-		echo "1..1"
-		exit 0
+		skip "pbft_wire_check() stays within the datagram" "no CBMC: $why"
+		done_testing
 	fi
 fi
 echo "# CBMC $("$CBMC" --version)"
@@ -207,16 +208,6 @@ begin()
 	started=$((started + 1))
 	[ $started -le "$(nproc)" ] || wait -n
 	log=$dir/log.$started "$@" >"$dir/result.$started" &
-}
-
-# ok STATUS DESCRIPTION: print a TAP result without a number. The results are numbered at the end.
-ok()
-{
-	if [ "$1" -eq 0 ]; then
-		echo "ok - $2"
-	else
-		echo "not ok - $2"
-	fi
 }
 
 # model SOURCE TYPE LEN_MAX N_MAX COUNT_MAX UNWIND [LOOPS]: run CBMC on the decoder in the file
@@ -299,9 +290,7 @@ while read -r type name len nmax count unwind loops; do
 done <"$dir/proofs"
 wait
 for i in $(seq "$started"); do
-	cat "$dir/result.$i"
-done | awk '
-	/^(not )?ok / { n++; sub(/ok -/, "ok " n " -") }
-	/^not/ { bad = 1 }
-	{ print }
-	END { print "1.." n + 0; exit bad }'
+	relay_tap <"$dir/result.$i"
+done
+print_plan
+[ "$tap_failed" -eq 0 ]

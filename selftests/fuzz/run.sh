@@ -12,6 +12,8 @@
 #        the corpus and the work directory together
 
 here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=selftests/tap.sh
+. "$here/../tap.sh"
 B=${B:-$here/../../build}
 seconds=60
 jobs=1
@@ -68,16 +70,6 @@ workers=
 export TMPDIR="$tmp"
 export ASAN_OPTIONS="quarantine_size_mb=16:allocator_may_return_null=1${ASAN_OPTIONS:+:$ASAN_OPTIONS}"
 export UBSAN_OPTIONS="print_stacktrace=1${UBSAN_OPTIONS:+:$UBSAN_OPTIONS}"
-
-# ok STATUS DESCRIPTION: print a result; the results are numbered at the end
-ok()
-{
-	if [ "$1" -eq 0 ]; then
-		echo "ok - $2"
-	else
-		echo "not ok - $2"
-	fi
-}
 
 # Print the failed target's output, and the command that reproduces the failure.
 explain()
@@ -214,9 +206,11 @@ for pid in $workers; do
 	wait "$pid"
 done
 for target; do
-	cat "$tmp/out-$target" || echo "not ok - $target: its worker has ended early"
-done | awk '
-	/^ok - /	{ sub(/^ok/, "ok " ++n) }
-	/^not ok - /	{ sub(/^not ok/, "not ok " ++n); bad = 1 }
-	{ print }
-	END { print "1.." n + 0; exit bad || !n }'
+	if [ -e "$tmp/out-$target" ]; then
+		relay_tap <"$tmp/out-$target"
+	else
+		ok 1 "$target: its worker has ended early"
+	fi
+done
+[ "$tap_count" -gt 0 ] || bail "nothing was tested"
+done_testing

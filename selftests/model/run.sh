@@ -12,6 +12,8 @@ set -u
 here=$(cd "$(dirname "$0")" && pwd)
 model=pbft-vc.pml
 SPIN=${SPIN:-spin}
+# shellcheck source=selftests/tap.sh
+. "${0%/*}/../tap.sh"
 CC=${CC:-gcc}
 LIMIT=${LIMIT:-1800}
 MEM=${MEM:-3500}
@@ -72,16 +74,6 @@ tests()
 	long-fine|holds|VIEWS=4 DIGESTS=2 FINE|agreement in views 0 to 3, all choices in states of their own
 	long-explicit|same|VIEWS=4 DIGESTS=2 FINE EXPLICIT|the faulty VIEW-CHANGEs enumerated allow the same there
 	END
-}
-
-need()
-{
-	for program; do
-		command -v "$program" >/dev/null && continue
-		echo "not ok 1 - this test needs the program $program"
-		echo "1..1"
-		exit 1
-	done
 }
 
 # search FLAG...: model-check with these flags, and write the output to $T/out. The search runs in
@@ -148,14 +140,8 @@ test_one()
 	case $2 in agreement | invalid) opt=-O0 ;; *) opt=-O2 ;; esac
 	# shellcheck disable=SC2086 # a list of flags
 	search $3
-	count=$((count + 1))
-	if came_out "$2"; then
-		echo "ok $count - $1: $what ($(states) states)"
-	else
-		echo "not ok $count - $1: $what"
-		sed 's/^/# /' "$T/out" | tail -n 30
-		bad=1
-	fi
+	came_out "$2"
+	ok $? "$1: $what ($(states) states)" "$T/out"
 	before=
 	finished && before=$(states)
 }
@@ -213,8 +199,6 @@ if [ -n "$show" ]; then
 	exit 0
 fi
 
-count=0
-bad=0
 before=
 [ $# -eq 0 ] || long=1
 tests >"$T/tests"
@@ -229,5 +213,4 @@ while IFS='|' read -r name kind flags what; do
 	"  " | *" $name "*) test_one "$name" "$kind" "$flags" "$what" </dev/null ;;
 	esac
 done <"$T/tests"
-echo "1..$count"
-exit $bad
+done_testing

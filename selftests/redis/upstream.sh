@@ -29,7 +29,7 @@ fi
 
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
-command -v tclsh >/dev/null || { echo '1..0 # SKIP there is no tclsh'; exit 0; }
+skip_without tclsh
 [ $# -gt 0 ] || set -- type/string type/incr type/hash type/list type/list-2 type/list-3 keyspace \
 	expire scan multi protocol quit
 
@@ -71,6 +71,6 @@ for file; do
 	echo "# $file: $good pass, $(wc -l <known) fail for want of a command, setting or size"
 	grep -vFxf known failed | cut -c 1-300 | sed 's/^/# /'
 	[ "$good" -gt 0 ] && [ "$(wc -l <failed)" -eq "$(wc -l <known)" ]
-	ok "$file" $?
+	ok $? "$file"
 done
 done_testing

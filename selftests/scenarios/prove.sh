@@ -11,14 +11,7 @@
 
 cd "$(dirname "$0")/../.." || exit 1
 B=${B:-build}
-n=0
-failed=0
-
-result() {
-	n=$((n + 1))
-	case $1 in not*) failed=$((failed + 1));; esac
-	echo "$1 $n - $2"
-}
+. selftests/tap.sh
 
 why() {
 	sed 's/^/# /' | tail -n 8
@@ -28,7 +21,7 @@ why() {
 prove() {
 	exe=$B/prove/$2/pbft-scenario
 	if ! log=$(make -s B="$B" "$exe" 2>&1); then
-		result "not ok" "$1 breaks with $2: the mutant cannot be built"
+		ok 1 "$1 breaks with $2: the mutant cannot be built"
 		echo "$log" | why
 		return
 	fi
@@ -36,10 +29,10 @@ prove() {
 	rc=$?
 	rm -rf "${B:?}/prove/$2"
 	if [ $rc -eq 1 ] && echo "$out" | grep -q '^# happened:'; then
-		result ok "$1 breaks with $2, $(echo "$out" | grep -m 1 '^# after: ' |
+		ok 0 "$1 breaks with $2, $(echo "$out" | grep -m 1 '^# after: ' |
 						sed 's/^# //; s/#//g')"
 	else
-		result "not ok" "$1 breaks with $2: it ends with $rc, as if nothing were wrong"
+		ok 1 "$1 breaks with $2: it ends with $rc, as if nothing were wrong"
 		echo "$out" | why
 	fi
 }
@@ -55,7 +48,7 @@ make -s B="$B" "$B/bin/pbft-scenario" || exit 1
 without=
 for file; do
 	if ! out=$(timeout 120 "$B/bin/pbft-scenario" "$file" 2>&1); then
-		result "not ok" "$file with the core as it is"
+		ok 1 "$file with the core as it is"
 		echo "$out" | why
 		continue
 	fi
@@ -66,5 +59,4 @@ for file; do
 	done
 done
 [ -z "$without" ] || echo "# guards no rule of its own:$without"
-echo "1..$n"
-[ $failed -eq 0 ]
+done_testing

@@ -5,11 +5,6 @@
 
 cd "$(dirname "$0")/../.." || exit 1
 used=$(nm -u "${B:-build}/obj/userspace/lib/config/parse.o" | sed -n 's/^ *U \(ini_.*\)/\1/p')
-if [ "$used" = ini_parse_stream ]; then
-	echo "ok 1 - the parser needs no libinih function but ini_parse_stream"
-else
-	echo "not ok 1 - the parser needs no libinih function but ini_parse_stream"
-	echo "# used: $used"
-fi
-echo 1..1
-[ "$used" = ini_parse_stream ]
+. selftests/tap.sh
+check_is "the parser needs no libinih function but ini_parse_stream" "$used" ini_parse_stream
+done_testing

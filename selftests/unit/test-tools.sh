@@ -5,22 +5,10 @@
 top=$(cd "$(dirname "$0")/../.." && pwd)
 dir=$(mktemp -d) || exit 1
 trap 'rm -rf "$dir"' EXIT
-n=0 bad=0
+# shellcheck source=selftests/tap.sh
+. "${0%/*}/../tap.sh"
 unset ALL
 export PASSED="$dir/passed"
-
-check()
-{
-	what=$1
-	shift
-	n=$((n + 1))
-	if "$@"; then
-		echo "ok $n - $what"
-	else
-		echo "not ok $n - $what"
-		bad=1
-	fi
-}
 
 # ran NUMBER: call once.py again, and succeed if it has now run the test NUMBER times in total
 ran()
@@ -91,5 +79,4 @@ check "layers.py finds a directory that is not in its list" grep -qx '# kmod/new
 check "layers.py finds too many C files among the tests" grep -q '^not ok .* C files' "$dir/out"
 check "layers.py finds too many shell tests" grep -q '^not ok .* shell tests' "$dir/out"
 check "layers.py finds two tests with one name" grep -qx '# selftests/user/other/1.sh' "$dir/out"
-echo "1..$n"
-exit $bad
+done_testing

@@ -3,7 +3,7 @@
 #
 # The library of the tests below this directory, which use the tools on a cluster of four userspace
 # replicas. A test sources it first, and then runs in an empty directory and, if the machine
-# allows it, in its own network namespace, so that tests can run in parallel. Prints TAP.
+# allows it, in its own network namespace, so that tests can run in parallel. It includes tap.sh.
 #
 # PBFT_BIN overrides the directory of the tools, build/bin.
 
@@ -17,10 +17,12 @@ if [ -z "${USER_TEST-}" ]; then
 	fi
 fi
 
+# shellcheck source=selftests/tap.sh
+. "$USER_TEST/selftests/tap.sh"
 bin=$(cd "${PBFT_BIN:-$USER_TEST/build/bin}" && pwd) || exit 1
 # shellcheck disable=SC2034 # for the tests
 wrong_clock=$USER_TEST/build/bin/wrong-clock.so
-count=0 bad=0 pids='' port=$((10000 + $$ % 5000 * 4))
+pids='' port=$((10000 + $$ % 5000 * 4))
 dir=$(mktemp -d) || exit 1
 
 finish()
@@ -32,70 +34,6 @@ finish()
 trap finish EXIT
 trap 'exit 1' HUP INT PIPE TERM
 cd "$dir" || exit 1
-
-# ok NAME STATUS: print a TAP result, which is "ok" if STATUS is 0
-ok()
-{
-	count=$((count + 1))
-	if [ "$2" -eq 0 ]; then
-		echo "ok $count - $1"
-	else
-		echo "not ok $count - $1"
-		bad=1
-	fi
-}
-
-# check NAME COMMAND...: run the command as one TAP test, which passes if it succeeds
-check()
-{
-	name=$1
-	shift
-	"$@"
-	ok "$name" $?
-}
-
-# skip NAME WHY: report a skipped TAP test, with the reason
-skip()
-{
-	count=$((count + 1))
-	echo "ok $count - $1 # SKIP $2"
-}
-
-# Print the plan and exit. Call this last.
-done_testing()
-{
-	echo "1..$count"
-	exit $bad
-}
-
-# Abort a test that cannot continue.
-bail()
-{
-	echo "Bail out! $*"
-	exit 1
-}
-
-# within SECONDS COMMAND...: repeat the command until it succeeds, or fail at the deadline
-within()
-{
-	retry_until $(($(date +%s) + $1)) "$@"
-}
-
-# retry_until DEADLINE SECONDS COMMAND...: the loop of within, which ignores SECONDS. The deadline
-# is an argument and not a variable, so that the command may call within too.
-retry_until()
-{
-	until run_third_on "$@"; do
-		[ "$(date +%s)" -lt "$1" ] || return 1
-		sleep 0.05
-	done
-}
-
-run_third_on()
-{
-	shift 2
-	"$@"
-}
 
 # Succeed if the process has exited, even if it is a zombie, or if its pid now belongs to
 # another test.

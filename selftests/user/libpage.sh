@@ -30,9 +30,9 @@ follow_page()
 		"$USER_TEST/Documentation/$1" >commands
 	while IFS= read -r line <&3; do
 		"$3"
-		ok "$(printf %s "$line" | tr -d '\134')" $?
-		[ "$bad${SHOW-}" = 0 ] || sed 's/^/# /' messages
-		[ $bad = 0 ] || break
+		ok $? "$(printf %s "$line" | tr -d '\134')"
+		[ "$tap_failed${SHOW-}" = 0 ] || sed 's/^/# /' messages
+		[ $tap_failed = 0 ] || break
 	done 3<commands
 	done_testing
 }

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # Additions to lib.sh for tests of Python services. Source lib.sh first.
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 
 call() { kv 100 call "$1" 2>err; }
 

@@ -42,5 +42,5 @@ of n 10 3 60
 if [ 31 -le "${MOST_REPLICAS:-31}" ]; then
 	of n 31 1 20
 else
-	ok 0 "n = 31 # SKIP more than $MOST_REPLICAS replicas take hours on this kernel"
+	skip "n = 31" "more than $MOST_REPLICAS replicas take hours on this kernel"
 fi

@@ -51,7 +51,7 @@ if in_ns c tc qdisc add dev eth0 root netem duplicate 100% 2>/dev/null; then
 	check "duplicated datagrams are dropped as replays" wait_until rises 0 drop_replay
 	in_ns c tc qdisc del dev eth0 root
 else
-	ok 0 "replays are dropped # SKIP no netem"
+	skip "replays are dropped" "no netem"
 fi
 
 before=$(counter 0 drop_mac)

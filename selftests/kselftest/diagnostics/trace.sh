@@ -34,7 +34,7 @@ buffers()
 
 need_module
 if [ ! -d $TRACING/events ]; then
-	ok 0 "pbftctl trace # SKIP this kernel has no tracepoints"
+	skip "pbftctl trace" "this kernel has no tracepoints"
 	exit 0
 fi
 make_net 3

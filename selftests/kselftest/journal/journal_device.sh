@@ -165,7 +165,7 @@ if have_stacks; then
 	check "the blocked down and show do not block generic netlink" \
 		sh -c "! grep genl_rcv /proc/$down/stack /proc/$show/stack"
 else
-	ok 0 "generic netlink is not blocked # SKIP this kernel shows no stacks"
+	skip "generic netlink is not blocked" "this kernel shows no stacks"
 fi
 check "the disk is resumed" dmsetup resume "${NS}j3"
 check "pbftctl down completes when the disk is resumed" wait "$down"

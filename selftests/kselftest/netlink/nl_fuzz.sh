@@ -18,7 +18,7 @@ if [ -e $kcov ]; then
 	run_tap in_ns f nl-fuzz --seed "$SEED" --count "$messages" --kcov 9 9<>$kcov
 else
 	run_tap in_ns f nl-fuzz --seed "$SEED" --count "$messages"
-	ok 0 "guided by coverage # SKIP this kernel has no KCOV"
+	skip "guided by coverage" "this kernel has no KCOV"
 fi
 
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=1s

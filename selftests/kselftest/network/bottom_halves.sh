@@ -22,7 +22,7 @@ bench()
 
 need_module
 if [ ! -d /sys/kernel/tracing/events ]; then
-	ok 0 "sending with bottom halves off # SKIP this kernel has no tracepoints"
+	skip "sending with bottom halves off" "this kernel has no tracepoints"
 	exit 0
 fi
 make_net 7

@@ -5,7 +5,7 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../../lib.sh"
 
-SLOWER=0	# keep wait_until polling quickly, because the progress is visible only briefly
+tap_longest_pause=10	# keep wait_until polling quickly, because the progress is visible only briefly
 need tc
 make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=1s Heartbeat=1s

@@ -39,9 +39,9 @@ check "the client with the corrected clock is served after all replicas restart"
 	kv 101 put colour white
 check "a client whose clock went back 50 years stores a value" in_years -50 black
 [ "$(kv 101 get colour)" = black ]
-ok "get returns the value that was stored last" $?
+ok $? "get returns the value that was stored last"
 printf 'a\t1\nb\t2\nc\t3\n' >table
 restart
 kv 101 -q load table >out && [ "$(kv 101 dump | head -n 3)" = "$(cat table)" ]
-ok "the client loads several records at once after another restart" $?
+ok $? "the client loads several records at once after another restart"
 done_testing

@@ -32,14 +32,14 @@ works()
 {
 	check "the independent client stores a value" foreign 102 put colour red
 	[ "$(kv 100 get colour)" = red ] && kv 100 put colour blue && [ "$(foreign 102 get colour)" = blue ]
-	ok "the independent client and pbft-kv read each other's writes" $?
+	ok $? "the independent client and pbft-kv read each other's writes"
 	status 1 foreign 102 get none && status 1 foreign 102 del none && status 2 foreign 102 cas colour red green &&
 		foreign 102 cas colour blue green && foreign 102 cas new - value && [ "$(kv 100 get colour)" = green ]
-	ok "the independent client handles missing keys, and cas with and without a conflict" $?
+	ok $? "the independent client handles missing keys, and cas with and without a conflict"
 	foreign 102 put long "$long" && [ "$(kv 100 get long)" = "$long" ] && [ "$(foreign 102 get long)" = "$long" ]
-	ok "the independent client writes and reads a value of several datagrams" $?
+	ok $? "the independent client writes and reads a value of several datagrams"
 	[ "$(foreign 102 list '')" = "$(kv 100 list)" ] && [ "$(foreign 102 list lo)" = long ]
-	ok "the independent client lists keys over several pages" $?
+	ok $? "the independent client lists keys over several pages"
 }
 
 check "the example in the documentation is right" \
@@ -52,7 +52,7 @@ kill -9 "$(echo "$pids" | awk '{ print $1 }')"
 check "the independent client finds the new primary after the old one is killed" \
 	foreign 102 put colour white
 [ "$(foreign 102 get colour)" = white ]
-ok "a new run of the independent client reads the value after the view change" $?
+ok $? "a new run of the independent client reads the value after the view change"
 
 for pid in $pids; do kill "$pid" 2>/dev/null; done
 for pid in $pids; do within 60 gone "$pid" || bail "a replica does not end"; done

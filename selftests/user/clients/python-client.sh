@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../lib.sh"
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 unset MAKEFLAGS MAKELEVEL PBFT_CLUSTER PBFT_KEY
 
 install_() { make -s -C "$USER_TEST" "$1" PREFIX="$dir/opt" >make.log 2>&1 || { cat make.log; false; }; }
@@ -265,10 +265,10 @@ run()
 {
 	python3 cases.py "$@" >out 2>err
 	while read -r status name; do
-		ok "$name" "$status"
+		ok "$status" "$name"
 	done <out
 	sed 's/^/# /' err
-	[ "$(wc -l <out)" -eq $# ] || ok "all Python cases ran: $*" 1
+	[ "$(wc -l <out)" -eq $# ] || ok 1 "all Python cases ran: $*"
 }
 
 new_cluster ReadOnly=yes Window=16 CheckpointInterval=8

@@ -39,9 +39,9 @@ join_all
 check "140 jobs use one key, each in its own container" jobs_run 140 app put job 1
 
 container ahead 31536000 app put clock ahead && restart_all
-ok "a client's clock was a year ahead, and then all replicas restart" $?
+ok $? "a client's clock was a year ahead, and then all replicas restart"
 container behind 0 app put clock right
-ok "a client with a correct clock is served" $?
+ok $? "a client with a correct clock is served"
 writes() { python3 -c 'import pbft; print(pbft.Client().range("clock").records[0].version)'; }
 check "each of the two puts has executed once" [ "$(writes)" = 2 ]
 

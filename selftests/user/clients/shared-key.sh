@@ -7,7 +7,7 @@
 # shellcheck source=selftests/user/libmembers.sh
 . "$USER_TEST/selftests/user/libmembers.sh"
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 export PYTHONPATH="$USER_TEST/userspace/python" LD_LIBRARY_PATH="$bin/../lib"
 export PYTHONDONTWRITEBYTECODE=1 PBFT_CLUSTER=cluster.conf
 cases=$USER_TEST/selftests/user/clients/shared_key.py
@@ -42,9 +42,9 @@ pids="$pids $!"
 exec 3>application.in
 step || bail "the application does not start"
 kv 100 put look 1 && step
-ok "pbft-kv does not disturb an application with the same key" $?
+ok $? "pbft-kv does not disturb an application with the same key"
 elsewhere 1 kv 100 put look 2 && step
-ok "pbft-kv on another machine does not disturb an application with the same key" $?
+ok $? "pbft-kv on another machine does not disturb an application with the same key"
 lease_ends=$(($(date +%s) + 32))
 
 check "fifty forked workers with one key lose no increment" run_case 101 workers
@@ -57,7 +57,7 @@ for m in 1 2 3 4 5 6 7 8; do
 done
 failed=0
 for job in $jobs; do wait "$job" || failed=1; done
-ok "eight machines start with one key at the same moment" $failed
+ok $failed "eight machines start with one key at the same moment"
 
 chmod 640 keys/client-103.key admin-1.key
 check "a group-readable client key is accepted" kv 103 put group 1
@@ -79,14 +79,14 @@ check "the replaced client key no longer works" within 60 old_key_fails
 ctl genkey next.key >/dev/null
 signed own rotate 103 "$(ctl pubkey next.key)"
 ! submit own --new-key old.key && grep -q "is not the key" out
-ok "a client that replaces its own key must have the new one" $?
+ok $? "a client that replaces its own key must have the new one"
 submit own --new-key next.key && "$bin/pbft-kv" -c cluster.conf -k next.key -t 120 put rotated 3
-ok "a client that has replaced its own key is served with the new one" $?
+ok $? "a client that has replaced its own key is served with the new one"
 
 # The replicas lease each id of a shared key to one machine for 30 seconds. The background client
 # has been idle for longer, so another machine gets its id and replaces its session.
 lease_ended() { [ "$(date +%s)" -ge $lease_ends ]; }
 until lease_ended; do sleep 1; done
 elsewhere 2 kv 100 put look 3 && step
-ok "an idle application moves to another id when its lease has ended" $?
+ok $? "an idle application moves to another id when its lease has ended"
 done_testing

@@ -115,7 +115,7 @@ for i in range(200):
     kept.append(s)
 sys.exit(subprocess.call([sys.argv[1], "show", "./db.0"], stdout=subprocess.DEVNULL))
 END
-ok "garbage, partial messages and unread replies do not block the control socket" $?
+ok $? "garbage, partial messages and unread replies do not block the control socket"
 
 # ---- shutdown and restart -------------------------------------------------------------------
 

@@ -52,7 +52,7 @@ rules = [{"record": f"panel{p['id']}{t['refId']}", "expr": t["expr"].replace("$_
          for p in json.load(open(sys.argv[1]))["panels"] for t in p["targets"]]
 json.dump({"groups": [{"name": "panels", "rules": rules}]}, sys.stdout)
 END
-ok "the dashboard is JSON" $?
+ok $? "the dashboard is JSON"
 if command -v promtool >/dev/null; then
 	check "promtool accepts the metrics page" quietly promtool check metrics <page
 	check "promtool accepts the alerts" quietly promtool check rules "$files/alerts.yml"
@@ -73,7 +73,7 @@ assert b"400 Bad Request" in kept[-2].recv(100)
 page = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 assert b"pbft_view" in page.open(f"http://127.0.0.1:{sys.argv[1]}/metrics").read()
 END
-ok "idle connections, garbage and oversized requests do not block the metrics server" $?
+ok $? "idle connections, garbage and oversized requests do not block the metrics server"
 kill "$pid"
 wait "$pid"
 start 3 --metrics "$port"

@@ -54,17 +54,17 @@ check "an idle replica keeps sending WATCHDOG=1" within 60 repeats manager WATCH
 all_ready
 kill "$watched" "$unwatched"
 ends 0 "$watched" && within 60 sent manager STOPPING=1
-ok "pbftd sends STOPPING=1 when it shuts down" $?
+ok $? "pbftd sends STOPPING=1 when it shuts down"
 check "STOPPING=1 is the last notification" [ "$(tail -n 1 manager.messages)" = STOPPING=1 ]
 ends 0 "$unwatched" && within 60 sent other STOPPING=1 && sent other READY=1 &&
 	! sent other WATCHDOG=1
-ok "pbftd sends no WATCHDOG=1 if WATCHDOG_PID names another process" $?
+ok $? "pbftd sends no WATCHDOG=1 if WATCHDOG_PID names another process"
 
 # ---- with --exit-final, status 3 marks the errors that a restart would not fix
 rm log.0
 start 0 --exit-final
 within 60 grep -qs 'replica 0 of' log.0 && kill "$pid" && ends 0 "$pid"
-ok "--exit-final: a stop by a signal gives status 0" $?
+ok $? "--exit-final: a stop by a signal gives status 0"
 conf=none.conf
 start 0 --exit-final
 check "--exit-final: a missing cluster file gives status 3" ends 3 "$pid"
@@ -88,7 +88,7 @@ ln -s "$bin" usr/bin
 install_system() { make -s -C "$USER_TEST" "$1" DESTDIR="${2-}" PREFIX="$dir/usr"; }
 check "make install-system installs below DESTDIR" install_system install-system "$dir/root"
 mv "root$dir/usr"/* usr && [ -d root/etc/pbft ]
-ok "make install-system creates /etc/pbft" $?
+ok $? "make install-system creates /etc/pbft"
 units=usr/lib/systemd/system
 
 # The test may have only one user, so a script fakes the key's owner: u.key is not root's.
@@ -99,7 +99,7 @@ chmod +x owners/stat
 sed 's|in /etc/pbft/|in owners/|' $units-generators/pbft-generator | PATH=$dir/owners:$PATH sh -s $units
 userspace=pbft@u.service.d/00-userspace.conf
 grep -qx User=pbft $units/$userspace && [ ! -e $units/pbft@k.service.d ]
-ok "the owner of the key decides whether a replica runs in the kernel or userspace" $?
+ok $? "the owner of the key decides whether a replica runs in the kernel or userspace"
 
 # unit NAME KEY: print the value of this setting in the unit file NAME, with continued lines joined
 unit()
@@ -109,12 +109,12 @@ unit()
 if command -v systemd-analyze >/dev/null; then
 	systemd-analyze verify --man=no "$units/pbft@r.service" "$units/pbft@u.service" \
 		"$units/pbft-etcd.service" "$units/pbft-redis.service" >out 2>&1 && ! grep . out
-	ok "systemd finds nothing wrong with the units" $?
+	ok $? "systemd finds nothing wrong with the units"
 else
 	skip "the units" "there is no systemd-analyze"
 fi
 grep -q ExecStart "$units/pbft@.service" && ! grep -r -e --genesis usr/lib
-ok "no unit begins a new cluster" $?
+ok $? "no unit begins a new cluster"
 
 # runs UNIT INSTANCE: start the unit's ExecStart command as systemd would, and set $pid
 runs()
@@ -151,24 +151,24 @@ check "four services form a cluster, after a first start of each alone" kv 100 p
 check "a service has its status file" within 60 [ -s run/pbft/r3/status ]
 kill "$pid"
 ends 0 "$pid" && runs $userspace r3 && within 60 grep -qs ready log.r3
-ok "a service becomes ready after a restart" $?
+ok $? "a service becomes ready after a restart"
 grep -q 'journal in mode sync: [1-9]' log.r3
-ok "the restarted service replays its journal" $?
+ok $? "the restarted service replays its journal"
 chmod 644 etc/pbft/r3.key
 kill "$pid"
 ends 0 "$pid" && runs $userspace r3 && ends 3 "$pid"
-ok "the userspace unit exits with status 3 if others may read the key" $?
+ok $? "the userspace unit exits with status 3 if others may read the key"
 
 # The kernel module is not available here, so only check how the kernel replica's unit fails.
 # scripts/packaging/test.sh tests that unit with the module.
 runs pbft@.service r3
 ends 3 "$pid" && grep -q /etc/pbft/r3.key log.r3
-ok "the kernel unit exits with status 3 if others may read the key" $?
+ok $? "the kernel unit exits with status 3 if others may read the key"
 unit pbft@.service RestartPreventExitStatus | grep -qw 3 &&
 	! grep -q ^Restart $units/$userspace
-ok "no unit is restarted after status 3" $?
+ok $? "no unit is restarted after status 3"
 
 rm -r $units/pbft@u.service.d
 install_system uninstall-system && [ -z "$(find usr/lib usr/share ! -type d)" ]
-ok "make uninstall-system removes all installed files" $?
+ok $? "make uninstall-system removes all installed files"
 done_testing

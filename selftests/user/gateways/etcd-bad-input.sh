@@ -31,7 +31,7 @@ certificate()
 get() { curl -sS --noproxy '*' "$@"; }
 restart_gateway() { kill "$gateway"; wait "$gateway"; start_gateway "$@"; }
 
-needs etcdctl curl openssl
+skip_without etcdctl curl openssl
 needs_modules etcd3 h2
 certificate ca
 certificate server -CA ca.crt -CAkey ca.key
@@ -54,7 +54,7 @@ check "a port above 65535 is refused" refuses '"99999" is neither' -l 99999
 check "a URL as the listen address is refused" \
 	refuses 'is neither ADDRESS:PORT' -l http://127.0.0.1:2379
 refuses 'in use' -l ./server.key && [ -s server.key ]
-ok "a listen path that is not a socket is refused, and the file is kept" $?
+ok $? "a listen path that is not a socket is refused, and the file is kept"
 
 start_gateway --tls-cert server.crt --tls-key server.key --tls-client-ca ca.crt -l ./socket
 url=https://$endpoint
@@ -64,7 +64,7 @@ check "gRPC works with a client certificate" prints OK etcdctl --endpoints "$url
 for version in --http1.1 --http2; do
 	get $version --cacert ca.crt --cert client.crt --key client.key -d '{"key": "aw=="}' \
 		"$url/v3/kv/range" | grep -q "eHh4eHg=\"}\],\"count\":\"1\"}"
-	ok "the JSON API works with a client certificate, by $version" $?
+	ok $? "the JSON API works with a client certificate, by $version"
 done
 check "a client without a certificate is refused" \
 	fails_with curl: get --cacert ca.crt "$url/version"
@@ -92,7 +92,7 @@ def send(data):
 idle = [send(b"GET ") for _ in range(300)]
 sys.exit(b" 200 " not in send(b"GET /version HTTP/1.0\r\n\r\n").makefile("rb").readline())
 END
-ok "connections that never complete a request make room for others" $?
+ok $? "connections that never complete a request make room for others"
 
 restart_gateway --timeout 120
 # shellcheck disable=SC2154 # start_cluster sets the pids
@@ -100,7 +100,7 @@ cases bad_clients.py "$endpoint" "$gateway" "$replica_2" "$replica_3"
 
 overfill() { for _ in $(seq 20); do ctl put k <value || return; done; }
 within 120 fails_with 'etcdserver: mvcc: database space exceeded' overfill >/dev/null
-ok "a full store refuses a put" $?
+ok $? "a full store refuses a put"
 check "a full store raises the alarm NOSPACE" prints 'memberID:101 alarm:NOSPACE ' ctl alarm list
 
 restart_gateway --timeout 1

@@ -21,7 +21,7 @@ txn() { printf '%s\n\n%s\n\n%s\n\n' "$@" | ctl txn; }
 absent() { [ -z "$(ctl get "$1")" ]; }
 contenders() { [ "$(ctl get --prefix --keys-only "$1" | grep -c .)" -eq "$2" ]; }
 
-needs etcdctl
+skip_without etcdctl
 start_cluster
 start_gateway
 background events watch --prefix a --rev 1 --prev-kv
@@ -39,7 +39,7 @@ check "a txn whose comparison fails runs its failure branch" \
 head -c 1000000 /dev/urandom | base64 -w 0 >large
 ctl put large <./large >/dev/null
 ctl get large --print-value-only | tr -d '\n' | cmp -s - large
-ok "a value of 1.3 MB is stored and read" $?
+ok $? "a value of 1.3 MB is stored and read"
 check "a value above the size limit is refused" fails_with 'etcdserver: request is too large' \
 	ctl put large <<END
 $(cat large)$(head -c 300000 large)
@@ -67,7 +67,7 @@ ctl put leased 1 --lease "$lease" >/dev/null
 check "lease keep-alive renews a lease" prints "lease $lease keepalived with TTL(600)" \
 	ctl lease keep-alive --once "$lease"
 ctl lease timetolive --keys "$lease" | grep -q 'TTL(600s).*keys(\[leased\])'
-ok "lease timetolive shows the TTL and the keys" $?
+ok $? "lease timetolive shows the TTL and the keys"
 ctl lease revoke "$lease" >/dev/null
 check "revoking a lease deletes its key" absent leased
 check "a put with a revoked lease is refused" \
@@ -81,12 +81,12 @@ check "a get of a compacted revision is refused" \
 check "a watch from a compacted revision is refused" \
 	fails_with 'required revision has been compacted' ctl watch a1 --rev 2
 ctl member list | grep -q "started, pbft-etcd-101, , http://$endpoint"
-ok "member list shows the gateway" $?
+ok $? "member list shows the gateway"
 ctl endpoint status | grep -q ', 3\.5\.[0-9]*, .*, true, '
-ok "endpoint status reports version 3.5 and a leader" $?
+ok $? "endpoint status reports version 3.5 and a leader"
 check "an unsupported call fails with Unimplemented" \
 	fails_with 'Unimplemented.*UserList' ctl user list
 kill "$gateway"
 wait "$gateway"
-ok "the gateway exits with 0 on SIGTERM" $?
+ok $? "the gateway exits with 0 on SIGTERM"
 done_testing

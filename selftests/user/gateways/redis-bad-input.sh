@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 
 # exits STATUS TEXT OPTION...: succeed if pbft-redis with these options prints TEXT and exits with
 # STATUS.
@@ -61,16 +61,16 @@ check "a socket that is in use is refused" exits 2 'Address already in use' -l .
 check "the gateway copes with misbehaving clients" \
 	python3 "$USER_TEST/selftests/redis/bad_clients.py" redis.sock
 [ "$(size "$pid")" -lt 60000 ]
-ok "the gateway's memory is small after the misbehaving clients: $(size "$pid") KiB" $?
+ok $? "the gateway's memory is small after the misbehaving clients: $(size "$pid") KiB"
 
 kill -9 "$pid"
 within 60 gone "$pid"
 begin 101
-ok "a socket left by a killed gateway is reused" $?
+ok $? "a socket left by a killed gateway is reused"
 ask SET a 0 >out
 kv 101 put a 1
 [ "$(ask GET a | tr -d "\r" | tail -n 1)" = 1 ]
-ok "the gateway keeps working when pbft-kv uses the same client key" $?
+ok $? "the gateway keeps working when pbft-kv uses the same client key"
 kill "$pid"
 within 60 gone "$pid"
 
@@ -89,7 +89,7 @@ check "the gateway answers again when the quorum is back" within 60 many :
 kill "$pid"
 check "pbft-redis exits on a signal" within 60 gone "$pid"
 [ ! -e redis.sock ]
-ok "pbft-redis removes its socket when it exits" $?
+ok $? "pbft-redis removes its socket when it exits"
 
 for p in $pids; do gone "$p" || kill "$p"; done
 for p in $pids; do within 60 gone "$p"; done
@@ -99,5 +99,5 @@ start_all
 begin 102
 ask GET a >out
 grep -q 'not from the service redis' out
-ok "the gateway reports a cluster with another service: $(cat out)" $?
+ok $? "the gateway reports a cluster with another service: $(cat out)"
 done_testing

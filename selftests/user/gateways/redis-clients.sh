@@ -39,12 +39,12 @@ within 60 listens || bail "pbft-redis does not listen: $(cat gateway.log)"
 
 if command -v redis-cli >/dev/null; then
 	[ "$(cli get from-kv)" = 1 ] && [ "$(cli incr from-kv)" = 2 ] && [ "$(kv 101 get from-kv)" = 2 ]
-	ok "redis-cli and pbft-kv have the same records" $?
+	ok $? "redis-cli and pbft-kv have the same records"
 	printf 'set x %%d\nget x\n' >lines
 	[ "$(cli <lines | tr '\n' ' ')" = 'OK %d ' ]
-	ok "redis-cli reads commands from a file" $?
+	ok $? "redis-cli reads commands from a file"
 	[ "$(redis-cli -p "$port" ping)" = PONG ]
-	ok "redis-cli connects by TCP" $?
+	ok $? "redis-cli connects by TCP"
 else
 	skip "redis-cli" "there is none: package redis-tools"
 fi
@@ -52,7 +52,7 @@ fi
 if command -v redis-benchmark >/dev/null; then
 	redis-benchmark -s redis.sock -q -n 2000 -c 80 -P 16 -t ping,set,get,incr,mset >out 2>&1 &&
 		! grep -i error out
-	ok "redis-benchmark runs with more connections than the gateway has request slots" $?
+	ok $? "redis-benchmark runs with more connections than the gateway has request slots"
 else
 	skip "redis-benchmark" "there is none: package redis-tools"
 fi
@@ -69,7 +69,7 @@ fi
 
 if echo '#include <hiredis/hiredis.h>' | ${CC:-cc} -E - >/dev/null 2>&1; then
 	${CC:-cc} -o hiredis "$USER_TEST/selftests/redis/client.c" -lhiredis && ./hiredis redis.sock
-	ok "hiredis works" $?
+	ok $? "hiredis works"
 else
 	skip "hiredis" "there is none: package libhiredis-dev"
 fi
@@ -92,11 +92,11 @@ if command -v redis-cli >/dev/null; then
 	within 60 counted 5 || bail "nobody counts: $(cat replies)"
 	kill -9 "$(cat pid.0)"
 	within 60 counted $(($(kv 101 get count) + 20))
-	ok "INCR commands continue after the primary is killed" $?
+	ok $? "INCR commands continue after the primary is killed"
 	: >enough
 	wait $counting
 	[ "$(cat replies)" = "$(seq "$(wc -l <replies)")" ]
-	ok "each INCR was executed once across the view change" $?
+	ok $? "each INCR was executed once across the view change"
 	run 0
 fi
 check "all replicas have the same state at the end" within 120 same_state "$(field 1 checkpoint)"

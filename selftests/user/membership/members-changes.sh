@@ -52,7 +52,7 @@ check "a dry run changes nothing" grep -q 'change 0' out
 { echo '# geprüft'; cat one; } | sed 's/$/\r/' | iconv -f utf-8 -t utf-16 >mailed
 check "a signed change is accepted, even as UTF-16 with CRLF" submit mailed
 [ "$(kv 110 get before)" = 1 ]
-ok "the new client is served, with no restart" $?
+ok $? "the new client is served, with no restart"
 client_conf=old.conf check "the revoked client gets an error" says 'this client was revoked' kv 101 call x
 check "a replayed change is refused" says 'number 1 is already used' submit one
 check "a change whose number another change has taken is refused" \

@@ -64,14 +64,14 @@ for length in range(1, 32):
     assert not ask(topic[:length]), length
 assert ask(topic) == closing
 END
-ok "a request for an epoch certificate is answered, unless any bit is wrong or byte missing" $?
+ok $? "a request for an epoch certificate is answered, unless any bit is wrong or byte missing"
 
 halt TERM 3
 for round in 1 2 3; do
 	check "epoch $((round + 2)) begins without replica 3" change rekey
 done
 [ "$(cat keys/* db.0/members/* | grep -c -a -F "$(cat first.key)")" = 0 ]
-ok "a voter's first private key is in no file after key rotations" $?
+ok $? "a voter's first private key is in no file after key rotations"
 halt TERM 2
 boot 3
 check "a replica that missed three epochs votes again, while another one is down" votes 3
@@ -126,11 +126,11 @@ check "the standby that replaced the crashed voter votes" votes 7
 
 kill $bench
 wait $bench && "$bin/check-history" history >out
-ok "a client with one session got all its replies, and its history is linearizable" $?
+ok $? "a client with one session got all its replies, and its history is linearizable"
 touch enough
 wait $counter
-ok "a client has incremented its counter through all epochs without a failure" $?
+ok $? "a client has incremented its counter through all epochs without a failure"
 sed 's/^/# /' count.log
 [ "$(kv 102 get count100)" = "$(cat counted.100)" ] && [ "$(kv 102 list logged/ | wc -l)" = "$(cat counted.100)" ]
-ok "none of the client's $(cat counted.100) increments is lost" $?
+ok $? "none of the client's $(cat counted.100) increments is lost"
 done_testing

@@ -6,7 +6,7 @@
 # shellcheck source=selftests/user/libmembers.sh
 . "$USER_TEST/selftests/user/libmembers.sh"
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 
 # fragile NAME: write NAME.py, a counter service that crashes at the operations NAME and "bomb"
 fragile()

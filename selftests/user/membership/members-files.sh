@@ -6,7 +6,7 @@
 # shellcheck source=selftests/user/libmembers.sh
 . "$USER_TEST/selftests/user/libmembers.sh"
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 
 # occupy MACHINE: start another program that binds the machine's UDP port
 occupy()

@@ -8,7 +8,7 @@
 # shellcheck source=selftests/user/libmembers.sh
 . "$USER_TEST/selftests/user/libmembers.sh"
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 
 # service NAME STATEMENT: write NAME.py, a counter that runs the Python statement before each
 # operation

@@ -9,10 +9,7 @@
 . "$USER_TEST/selftests/user/libmembers.sh"
 
 # Outside of a namespace of our own, the capture would see other programs' traffic.
-if ! unshare -rn true 2>/dev/null; then
-	echo '1..0 # SKIP there is no network namespace to capture in'
-	exit 0
-fi
+unshare -rn true 2>/dev/null || skip_all 'there is no network namespace to capture in'
 
 journal_size=16M
 new_cluster Window=16 CheckpointInterval=8 Timeout=500ms ReadOnly=yes OpenClients=yes \
@@ -80,7 +77,7 @@ votes 0 1 2 3 || bail "not all vote in the new epoch"
 check "all message paths work with encryption" use_paths secret
 check "a replica rotates its keys with encryption on" ctl rotate-key ./db.0 7
 CLOCK_AHEAD=90000 LD_PRELOAD=$wrong_clock kv 103 put ahead secret-ahead
-ok "a client whose clock is a day ahead is served" $?
+ok $? "a client whose clock is a day ahead is served"
 change "$(new_machine 4)" || bail "no standby"
 boot 4
 check "a standby replaces a voter" change replace 2 4
@@ -96,7 +93,7 @@ pids="$pids $!"
 within 60 flushed restarted 2>/dev/null || bail "there is no capture"
 client_conf=wrong.conf seconds=3 kv 100 put key withheld-secret >out 2>&1
 within 60 flushed withheld-end && ! captured withheld-secret
-ok "a client without Encrypt withholds its operation" $?
+ok $? "a client without Encrypt withholds its operation"
 check "a client without Encrypt reports why it gets no answer" grep -q 'has Encrypt = no' out
 check "a replica counts the plaintext datagrams that it drops" counts 0 drop_plaintext
 check "a replica logs the client that lacks Encrypt" \

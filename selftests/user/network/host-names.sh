@@ -44,7 +44,7 @@ for m in 0 1 2 3; do boot $m --genesis; done
 check "replicas whose endpoints are host names serve a client" kv 100 put k 1
 all_ready
 ctl syncconf ./db.0 cluster.conf >out 2>&1 && [ ! -s out ]
-ok "syncconf finds nothing to change" $?
+ok $? "syncconf finds nothing to change"
 
 # shellcheck disable=SC2317 # called by check
 sends_to() { ctl show ./db.0 | grep -qwF "$1"; }

@@ -14,7 +14,7 @@ warning='only 100000 bytes.*net.core.rmem_max=4194304 net.core.wmem_max=4194304'
 join_all
 check "a replica names the limits" logs 0 "$warning"
 app put key 1 2>err && [ ! -s err ]
-ok "pbft-kv prints no warning" $?
+ok $? "pbft-kv prints no warning"
 
 pbft-redis -c app/cluster.conf -k app/client.key -l ./socket >log.gateway 2>&1 &
 pids="$pids $!"

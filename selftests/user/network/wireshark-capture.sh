@@ -4,8 +4,8 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # called by within
 . "${0%/*}/../lib.sh"
 
-command -v tshark >/dev/null || { echo '1..0 # SKIP there is no tshark'; exit 0; }
-dumpcap -i lo -L >out 2>&1 || { echo '1..0 # SKIP this user may not capture on loopback'; exit 0; }
+skip_without tshark
+dumpcap -i lo -L >out 2>&1 || skip_all 'this user may not capture on loopback'
 
 ports=$port-$((port + 3))
 dumpcap -q -P -i lo -B 32 -f "udp portrange $ports" -w - >wire.pcap 2>dumpcap.log &

@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../lib.sh"
 
-command -v tshark >/dev/null || { echo '1..0 # SKIP there is no tshark'; exit 0; }
+skip_without tshark
 "${CC:-cc}" -shared -fPIC -D_GNU_SOURCE -I"$USER_TEST/userspace/include" -I"$USER_TEST/uapi" \
 	-I"$USER_TEST/kmod" \
 	-o wire.so "$USER_TEST/kmod/core/base/wire.c" || bail "wire.c cannot be built"

@@ -85,7 +85,7 @@ check "a transaction succeeds" is SUCCESS txn txn
 kv 100 txn <./txn >out
 [ $? -eq 1 ] && [ "$(cat out)" = "FAILURE
 6${tab}a${tab}x y" ]
-ok "a repeated transaction takes its else branch" $?
+ok $? "a repeated transaction takes its else branch"
 printf '\357\273\277value("a") = "x y"\r\n\r\nget "a"\r\n\r\nput z 1\r\n' >txn
 check "txn accepts the format of etcdctl, with a BOM and CRLF" is "SUCCESS
 6${tab}a${tab}x y" txn txn
@@ -94,18 +94,18 @@ check "txn reports a syntax error with its line" fails 2 'txn, line 2: .*double 
 
 head -c 1572864 /dev/urandom >large
 kv 100 put large --file large && kv 100 get -0 large | cmp - large
-ok "a file of 1.5 MiB is stored and read" $?
+ok $? "a file of 1.5 MiB is stored and read"
 echo >>large
 check "a file above 1.5 MiB is refused, and the error names the limit" \
 	fails 2 '1.5 MiB' put --file large large
 check "cas reports a conflict with a large value" fails 1 'conflict: the value is' cas large x y
 long=$(printf %0300d 0)
 kv 100 cas "$long" - 1 && kv 100 cas "$long" 1 2 && is 2 get "$long" && kv 100 del "$long"
-ok "cas, get and del accept a key of 300 bytes" $?
+ok $? "cas, get and del accept a key of 300 bytes"
 printf '%04095d\303\251\n' 0 >text
 kv 100 put text --file text && kv 100 range text | grep -q "0$(printf '\303\251')\\\\n\$" &&
 	kv 100 del text
-ok "range prints a long text without splitting a UTF-8 character" $?
+ok $? "range prints a long text without splitting a UTF-8 character"
 check "a reversed range is refused" fails 2 'ends before it begins' watch z a
 check "list shows the key of a large value" is "a
 c
@@ -116,10 +116,10 @@ kv 100 del large
 lease=$(kv 100 lease grant 600) && kv 100 put --lease "$lease" leased 1
 check "a lease is listed" is "$lease" lease list
 kv 100 lease show "$lease" >out && grep -q 'of 600 s remain' out && grep -qx "${tab}leased" out
-ok "lease show prints the remaining time and the keys" $?
+ok $? "lease show prints the remaining time and the keys"
 check "dump reports that a key loses its lease" fails 2 'key "leased" loses its lease' dump
 kv 100 lease renew "$lease" && kv 100 lease revoke "$lease" && absent leased
-ok "revoking a lease deletes its keys" $?
+ok $? "revoking a lease deletes its keys"
 check "a revoked lease cannot be renewed" fails 1 'does not exist' lease renew "$lease"
 
 check "lock returns the command's status" fails 7 token lock job -- \
@@ -129,7 +129,7 @@ first=$(sed 's/token //' err)
 background 102 holder elect job me --ttl 2
 holder=$pid
 within 60 lines holder 1 && [ "$(cat holder)" -gt "$first" ]
-ok "the next holder of a lock has a larger fencing token" $?
+ok $? "the next holder of a lock has a larger fencing token"
 check "leader prints the value of the elected candidate" is me leader job
 check "a contender gives up after --wait" fails 1 'not become free' lock job --wait 200ms -- true
 check "a contender gives up at once with --wait 0" \
@@ -138,7 +138,7 @@ kill -9 $holder
 check "the lock of a killed holder expires, with only the daemons running" \
 	within 120 no_leader
 [ -z "$(kv 100 lease list)" ]
-ok "no lease is left after the killed holder's lock has expired" $?
+ok $? "no lease is left after the killed holder's lock has expired"
 
 # ended PID: succeed if the process has exited, even if it is still a zombie.
 ended()
@@ -152,7 +152,7 @@ holder=$pid
 within 60 lines job 2 && kv 100 lease revoke "$(head -n 1 job)"
 wait $holder
 [ $? -eq 3 ] && grep -q 'lock is lost.*command is stopped' job.err
-ok "a command is stopped when its lock is lost" $?
+ok $? "a command is stopped when its lock is lost"
 check "a detached descendant that ignores SIGTERM is stopped when the lock is lost" \
 	ended "$(tail -n 1 job)"
 background 102 orphan lock orphan -- sh -c 'sleep 600 & echo $!; wait'
@@ -165,7 +165,7 @@ check "the example in C builds" "${CC:-cc}" -o watch -I"$USER_TEST/userspace/inc
 pids="$pids $!"
 within 60 lines example 2 && kv 100 put config/stop '' && within 60 lines example 3 &&
 	[ "$(cut -d ' ' -f 3 example | xargs)" = "config/host config/port config/stop" ]
-ok "the example in C sees its transaction, then a later write" $?
+ok $? "the example in C sees its transaction, then a later write"
 
 # Restart the primary at once, because the Byzantine daemon is already the one tolerated fault.
 kill -9 "$primary"
@@ -175,9 +175,9 @@ kv 100 put last 1
 last=$(kv 100 revision)
 within 120 grep -q "^$last${tab}put${tab}last${tab}1" all &&
 	[ "$(cut -f 1 all | uniq | xargs)" = "$(seq 2 "$last" | xargs)" ]
-ok "a watch has seen every revision in order, through a restart of the primary" $?
+ok $? "a watch has seen every revision in order, through a restart of the primary"
 kv 100 watch '' --prefix --rev 2 --count "$(wc -l <all)" | cmp - all
-ok "a new watch from the first revision gets the same events" $?
+ok $? "a new watch from the first revision gets the same events"
 kv 100 compact "$last"
 check "a watch from a compacted revision reports the revision to resume at" \
 	fails 1 "resumes at revision $last" watch a --rev 2

@@ -6,7 +6,7 @@
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../lib.sh"
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 export PYTHONPATH="$USER_TEST/userspace/python" LD_LIBRARY_PATH="$bin/../lib"
 export PYTHONDONTWRITEBYTECODE=1 PBFT_CLUSTER=cluster.conf PBFT_KEY=keys/client-102.key
 examples=$USER_TEST/userspace/python/examples
@@ -14,16 +14,16 @@ examples=$USER_TEST/userspace/python/examples
 new_cluster ReadOnly=yes Window=32 CheckpointInterval=16
 start_all --service mvcc
 python3 "$USER_TEST/selftests/user/services/mvcc_python.py" >cases
-ok "mvcc_python.py runs all its cases" $?
+ok $? "mvcc_python.py runs all its cases"
 while read -r status name; do
-	ok "$name" "$status"
+	ok "$status" "$name"
 done <cases
 
 [ "$(python3 "$examples/coordinate.py" | xargs)" = "put config/host put config/port put config/worker \
 delete config/worker put config/schema" ]
-ok "the example sees its own writes" $?
+ok $? "the example sees its own writes"
 [ "$(python3 "$examples/coordinate_async.py" | grep -c 'has led')" -eq 3 ]
-ok "the asyncio example elects three leaders" $?
+ok $? "the asyncio example elects three leaders"
 
 # audit NAME SERVICE: start a new cluster with this ledger service, and check the output of
 # auditor.py.
@@ -40,7 +40,7 @@ audit()
 	kv 101 call 'pay 103 70' 2>/dev/null
 	kv 101 call 'pay 103 20' >/dev/null && kv 103 call 'pay 101 5' >/dev/null &&
 		within 120 gone $auditor && [ "$(tail -n 1 audit)" = "3: 103 pays 5 to 101, who has 35" ]
-	ok "an auditor follows $1, and sees no refused payment" $?
+	ok $? "an auditor follows $1, and sees no refused payment"
 }
 
 audit "the ledger in Python" "exec:$examples/ledger.py"
@@ -48,5 +48,5 @@ audit "the ledger in Python" "exec:$examples/ledger.py"
 	"$USER_TEST/Documentation/examples/ledger.c" || bail "the ledger in C does not build"
 audit "the ledger in C" "$dir/ledger.so"
 [ "$(kv 100 follow 000000000001 --count 2 | cut -f 2 | xargs)" = "101 103 20 103 101 5" ]
-ok "pbft-kv follow starts at a given entry" $?
+ok $? "pbft-kv follow starts at a given entry"
 done_testing

@@ -29,21 +29,21 @@ for i in 0 1 2 3; do start $i --genesis --service mvcc; done
 
 check "the restored revision is that of the snapshot" [ "$(kv 100 revision)" = "$saved" ]
 kv 100 watch a --rev 2 --count 2 | cmp - events
-ok "a restore keeps the history of a key" $?
+ok $? "a restore keeps the history of a key"
 kv 100 get -0 large | cmp - large
-ok "a restore keeps a large value" $?
+ok $? "a restore keeps a large value"
 kv 100 lease show "$lease" | grep -q leased
-ok "a restore keeps a lease with its key" $?
+ok $? "a restore keeps a lease with its key"
 
 for value in 3 4 5; do kv 100 put a $value; done
 check "no revision of the old cluster is used again" \
 	[ "$(kv 100 range a | cut -f 1)" -gt $((seen + 3)) ]
 kv 100 watch a --rev $((seen + 1)) --count 1 >out 2>err
 [ $? -eq 1 ] && [ ! -s out ] && grep -q 'resumes at revision' err
-ok "a watcher that has seen lost writes must start again" $?
+ok $? "a watcher that has seen lost writes must start again"
 
 short=$(kv 100 lease grant 1) && kv 100 put --lease "$short" short 1 2>/dev/null
 check "the daemons of the new cluster let leases expire" within 120 absent short
 kv 100 lease revoke "$lease" && absent leased
-ok "the restored lease can be revoked" $?
+ok $? "the restored lease can be revoked"
 done_testing

@@ -43,15 +43,15 @@ service=counter
 for i in 0 1 2 3; do run $i --genesis; done
 [ "$(call visits)" = 1 ] || bail "no answer: $(tail -n 1 err log.0)"
 [ "$(call visits)" = 2 ] && [ "$(call others)" = 1 ]
-ok "the counter service counts each name separately" $?
+ok $? "the counter service counts each name separately"
 long=$(printf %0300d 0)
 ! call "$long" && grep -q 'refused: a key has 1 to 256 bytes' err
-ok "a name that is too long is refused" $?
+ok $? "a name that is too long is refused"
 
 caught_up
 kill -9 "$(pgrep -P "$(pid_of 3)")"
 [ "$(call visits)" = 3 ]
-ok "the cluster keeps counting after one replica's service process is killed" $?
+ok $? "the cluster keeps counting after one replica's service process is killed"
 check "the replica whose service process was killed exits" within 60 gone "$(pid_of 3)"
 check "the replica logs the killed service and the unanswered operation" \
 	grep -q 'the service counter was ended by a signal: Killed; it had not answered operation 1 of batch .*"visits"' log.3
@@ -64,23 +64,23 @@ done
 check "all replicas have the same state after the replica restarts" within 120 same_state 16
 kill -9 "$(pid_of 0)"
 [ "$(call visits)" = 21 ]
-ok "no count is lost when the primary is killed" $?
+ok $? "no count is lost when the primary is killed"
 run 0
 check "all replicas have the same state after the former primary restarts" \
 	within 120 same_state "$(field 1 checkpoint)"
 [ "$(call visits)" = 22 ]
-ok "no operation was counted twice across the restarts" $?
+ok $? "no operation was counted twice across the restarts"
 
 stop_all
 refused && grep -q 'belongs to the service counter, not to kv' out
-ok "the service kv refuses the counter's database" $?
+ok $? "the service kv refuses the counter's database"
 refused --service "exec:$USER_TEST/Documentation/examples/lock.py" && grep -q 'to the service counter, not to lock' out
-ok "the service lock refuses the counter's database" $?
+ok $? "the service lock refuses the counter's database"
 refused --service exec:./none && grep -q 'the service ./none cannot be started: No such file' out
-ok "pbftd reports a service program that does not exist" $?
+ok $? "pbftd reports a service program that does not exist"
 for i in 0 1 2; do run $i; done
 [ "$(call visits)" = 23 ]
-ok "the cluster continues when restarted with the right service" $?
+ok $? "the cluster continues when restarted with the right service"
 end 1
 sed 's/+ 1)/+ 2)/' "$USER_TEST/Documentation/examples/counter.py" >wrong.py
 chmod +x wrong.py
@@ -136,7 +136,7 @@ cp "$USER_TEST/Documentation/examples/counter.py" mine.py
 pids=''
 start_mine
 [ "$(call visits)" = 2 ]
-ok "the cluster continues with the repaired service" $?
+ok $? "the cluster continues with the repaired service"
 check "the repaired service executes the operation that crashed it" within 120 grep -qx 1 late
 stop_all
 
@@ -145,17 +145,17 @@ service=lock
 for i in 0 1 2 3; do run $i --genesis --tentative; done
 [ "$(call 'lock door 1000')" = 1 ] || bail "no answer: $(tail -n 1 err log.0)"
 ! kv 101 call 'lock door 1000' 2>err && grep -q 'refused: client 100 has it' err
-ok "a lock has only one holder" $?
+ok $? "a lock has only one holder"
 [ "$(call 'unlock door 1')" = 1 ] && [ "$(kv 101 call 'lock door 1')" = 2 ]
-ok "the next holder of a lock has a higher token" $?
+ok $? "the next holder of a lock has a higher token"
 ended() { [ "$(call 'lock door 1000')" = 3 ]; }
 check "a lock is lost when its time expires" within 120 ended
 ! kv 101 call 'unlock door 2' 2>err && grep -q 'it is not yours' err
-ok "the former holder cannot release an expired lock" $?
+ok $? "the former holder cannot release an expired lock"
 printf '%s\n' 'call visits' 'call visits' |
 	PBFT_BIN=$bin TMPDIR=$dir SERVICE=$USER_TEST/Documentation/examples/counter.py "$USER_TEST/scripts/try" >out 2>err &&
 	[ "$(cat out)" = "$(printf '1\n2')" ]
-ok "make try runs a custom service" $?
+ok $? "make try runs a custom service"
 check "the lock service refuses an unknown operation" \
 	sh -c '! "$@" 2>err' sh "$bin/pbft-kv" -c cluster.conf -i 100 \
 	-k keys/client-100.key call 'break door'

@@ -5,7 +5,7 @@
 . "${0%/*}/../lib.sh"
 
 cc=${CC:-cc}
-command -v "$cc" >/dev/null || { echo '1..0 # SKIP there is no C compiler'; exit 0; }
+command -v "$cc" >/dev/null || skip_all 'there is no C compiler'
 
 # build FILE.c: compile a service into ./FILE.so, and fail on any warning
 build()
@@ -40,7 +40,7 @@ does_not_start()
 
 for name in counter ledger; do
 	build "$USER_TEST/Documentation/examples/$name.c" || bail "$(cat cc.log)"
-	ok "$name.c is built" 0
+	ok 0 "$name.c is built"
 done
 if command -v g++ >/dev/null; then
 	printf '#include <pbft/service.h>\nextern "C" const struct pbft_service pbft_service = {0, 0, 0};\n' >plus.cc
@@ -53,19 +53,19 @@ new_cluster
 # Use a memory limit for the service that is less than the daemon itself needs, which must work.
 for i in 0 1 2 3; do start $i --genesis --service ./counter.so --service-memory 2M; done
 [ "$(call 100 visits)" = 1 ] && [ "$(call 100 visits)" = 2 ] && [ "$(call 101 others)" = 1 ]
-ok "the counter counts" $?
+ok $? "the counter counts"
 check "a name that is too long is refused" refused 100 "$(printf %0300d 0)" 'a key has 1 to 256 bytes'
 stop_all
 
 for i in 0 1 2 3; do start $i --genesis --service "$dir/ledger.so"; done
 [ "$(call 100 pay 101 50)" = 0 ] && [ "$(call 101 pay 102 20)" = 30 ] && [ "$(call 103 balance 102)" = 20 ]
-ok "the ledger moves money" $?
+ok $? "the ledger moves money"
 check "no account goes below zero" refused 101 'pay 102 31' 'there is not enough'
 check "the ledger refuses a negative amount" refused 101 'pay 102 -5' 'this amount cannot be paid'
 check "the ledger refuses a malformed operation" \
 	refused 101 'pay 102' 'pay CLIENT AMOUNT, or balance CLIENT'
 [ "$(call 103 balance 101)" = 30 ]
-ok "refused payments leave the balance unchanged" $?
+ok $? "refused payments leave the balance unchanged"
 call 103 balance 103 >out
 all_have 8
 # Succeed if all replicas report the same checkpoint digest. The caller retries, because heartbeats
@@ -126,13 +126,13 @@ for i in 0 1 2 3; do start $i --genesis --service ./all.so; done
 all_ready
 for key in b ab a abc; do call 100 p$key >out || bail "no answer: $(cat err)"; done
 [ "$(call 100 la)" = 'a=a ab=ab abc=abc ' ] && [ "$(call 100 l)" = 'a=a ab=ab abc=abc b=b ' ] && [ -z "$(call 100 lc)" ]
-ok "pbft_next returns keys in order" $?
+ok $? "pbft_next returns keys in order"
 call 100 dab >out && call 100 dnone >out && [ "$(call 100 la)" = 'a=a abc=abc ' ]
-ok "pbft_delete removes a key" $?
+ok $? "pbft_delete removes a key"
 refused 100 fnew 'not this' && [ -z "$(call 100 lnew)" ]
-ok "pbft_refuse discards the operation's writes" $?
+ok $? "pbft_refuse discards the operation's writes"
 [ "$(call 101 w)" = '101 1' ]
-ok "an operation knows its client and the time" $?
+ok $? "an operation knows its client and the time"
 check "what a service prints is in the log" \
 	within 60 grep -qx 'pbftd: service: a word from client 101' log.0
 # The operation x makes the service fail. Search the logs of all replicas, because a lagging one
@@ -158,7 +158,7 @@ check "pbftd reports a service with an invalid name" \
 mkdir alone && cp "$bin/pbftd" alone
 ! PATH=/none alone/pbftd --userspace -c cluster.conf -k keys/replica-1.key --db none --service ./counter.so 2>out
 grep -q 'counter.so cannot be started: pbft-service: No such file' out
-ok "pbftd reports that pbft-service is missing" $?
+ok $? "pbftd reports that pbft-service is missing"
 ! "$bin/pbft-service" 2>out && grep -q 'one argument is needed' out
-ok "pbft-service needs a service" $?
+ok $? "pbft-service needs a service"
 done_testing

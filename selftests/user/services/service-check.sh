@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 counter=$USER_TEST/Documentation/examples/counter.py
 
 # run [OPTION...]: start four replicas with the counter service. Replica 0 records the service's
@@ -38,7 +38,7 @@ detects()
 	sed "s/^from sys/import $2\n&/; s/int(old or 0)/int((old.split() or [0])[0])/; s/^        count = .*/&\n        count += b\" %s\" % str($3).encode()/" "$counter" >sin.py
 	chmod +x sin.py
 	verdict exec:./sin.py 1 "^operation 1 of batch [0-9]+, client 100, \"visits\": key \"visits\" is .* in one process and .* in another"
-	ok "nondeterminism from $1 is detected" $?
+	ok $? "nondeterminism from $1 is detected"
 }
 
 new_cluster
@@ -130,7 +130,7 @@ run
 [ "$(kv 100 call visits 2>err)" = 4 ] || bail "wrong count: $(cat err)"
 caught_up
 [ "$(wc -c <record)" -gt "$size" ]
-ok "a restarted replica appends to the same record file" $?
+ok $? "a restarted replica appends to the same record file"
 json=1 check "the record file still passes after the restart" \
 	verdict "exec:$counter" 0 '^\{"same":true,"operations":[0-9]+,"batches":[0-9]+\}$'
 stop_all
@@ -155,10 +155,10 @@ file=/dev/null check "a device is refused as a record file" \
 	verdict "exec:$counter" 2 'this file is not a record'
 ! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 --service "exec:$counter" --record text 2>out &&
 	grep -q 'text: this file is not a record of operations' out && [ "$(cat text)" = text ]
-ok "pbftd --record does not write to a file that is not a record file" $?
+ok $? "pbftd --record does not write to a file that is not a record file"
 ! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 --record new 2>out && grep -q 'record needs a service of your own' out
-ok "pbftd --record is refused for the built-in key-value store" $?
+ok $? "pbftd --record is refused for the built-in key-value store"
 set -- pbft-check-*
 [ ! -e "$1" ]
-ok "pbft-service-check leaves no temporary files" $?
+ok $? "pbft-service-check leaves no temporary files"
 done_testing

@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 counter=$USER_TEST/Documentation/examples/counter.py
 
 # count N: increment the counter N times.
@@ -58,7 +58,7 @@ for wrong in value answer; do
 			'key "odd" is "[34]" on this replica and "[12]" on the others; keys that differ: 1$' log.3
 	fi
 	! grep -q 'this replica diverged at operation' log.0 log.1 log.2
-	ok "the correct replicas log no divergence" $?
+	ok $? "the correct replicas log no divergence"
 	stop_all
 done
 done_testing

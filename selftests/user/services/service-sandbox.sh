@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 
 # Combine the protocol code of counter.py with a part that evaluates operations.
 mkdir mine elsewhere
@@ -59,15 +59,15 @@ check "a service has a fixed environment" does 'sorted(os.environ)' \
 	"['LANG', 'PATH', 'PYTHONDONTWRITEBYTECODE', 'PYTHONHASHSEED', 'TZ']"
 check "a service can write to standard error" does 'print("a word", file=sys.stderr)' None
 within 60 grep -q 'a word' log.0
-ok "a service's standard error goes to pbftd's log" $?
+ok $? "a service's standard error goes to pbftd's log"
 check "a service's subprocess can write to /dev/stderr" \
 	does 'subprocess.call("echo another word >>/dev/stderr", shell=True)' 0
 within 60 grep -q 'another word' log.0
-ok "a service's output to /dev/stderr goes to pbftd's log" $?
+ok $? "a service's output to /dev/stderr goes to pbftd's log"
 does 'print("a\033[2J\0\npbftd: forged", end="", file=sys.stderr, flush=True)' None &&
 	within 60 grep -qx 'pbftd: service: pbftd: forged' log.0 &&
 	grep -qxF 'pbftd: service: a\x1b[2J\x00' log.0
-ok "each line of a service's output is prefixed and escaped, even without a newline" $?
+ok $? "each line of a service's output is prefixed and escaped, even without a newline"
 check "a service can print more than a pipe holds" does 'print("x" * 200000, file=sys.stderr)' None
 check "a service cannot truncate the log" cannot 'os.ftruncate(2, 0)' OSError
 check "a service can send a signal to itself" does 'os.kill(os.getpid(), 0)' None
@@ -133,7 +133,7 @@ all_ready
 service=$(pgrep -P "$pid")
 kill -9 "$pid"
 [ -n "$service" ] && within 60 gone "$service"
-ok "a service exits when pbftd is killed" $?
+ok $? "a service exits when pbftd is killed"
 stop_all
 # A service manager may kill a process for a system call that it does not know, such as Landlock's.
 # manager.py installs such a seccomp filter, and services must still run under it.
@@ -178,6 +178,6 @@ fi
 for size in 12 x 100K; do
 	! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db none --service exec:true \
 		--service-memory $size 2>out && grep -q 'service-memory is a size such as 1G' out
-	ok "--service-memory $size is refused" $?
+	ok $? "--service-memory $size is refused"
 done
 done_testing

@@ -49,7 +49,7 @@ for mode in '' --tentative; do
 	for i in 0 1 2 3; do option $i; done >options
 	skip=$(sort -u options)
 	[ "$(wc -l <options)" -ge 2 ] && [ "$(sort -u options | wc -l)" = 1 ]
-	ok "the replicas' logs name the same option to skip the operation: $skip" $?
+	ok $? "the replicas' logs name the same option to skip the operation: $skip"
 	# shellcheck disable=SC2086 # two words each
 	run $skip $mode
 	check "with --skip the client of the crashing operation stops waiting" \
@@ -58,7 +58,7 @@ for mode in '' --tentative; do
 		grep -q 'refused: the operation was skipped' bomb.out
 	check "another waiting client completes after the skip" within 120 gone $also
 	[ "$(cat visits.out)" = 2 ] && [ "$(call visits)" = 3 ]
-	ok "no other operation is lost by the skip" $?
+	ok $? "no other operation is lost by the skip"
 
 	caught_up
 	for p in $pids; do kill -9 "$p"; done
@@ -66,13 +66,13 @@ for mode in '' --tentative; do
 	# shellcheck disable=SC2086
 	run $mode
 	[ "$(call visits)" = 4 ]
-	ok "the databases remember the skip: another start needs no option" $?
+	ok $? "the databases remember the skip: another start needs no option"
 	check "all replicas have the same state after the skip" within 120 same_state 8
 	stop_all
 	# shellcheck disable=SC2086
 	run --skip 1.1 $mode
 	[ "$(call visits)" = 5 ] && within 60 grep -q 'skip 1.1 has no effect here' log.0
-	ok "a replica warns if asked to skip an operation that it has executed" $?
+	ok $? "a replica warns if asked to skip an operation that it has executed"
 	stop_all
 	rm -rf db.* journal.* status.*
 done
@@ -85,7 +85,7 @@ for wrong in 4711 4711. .3 0.1 1.0 a.b 1.2.3 1.9999999 -1.1; do
 		taken="$taken $wrong"
 done
 [ -z "$taken" ]
-ok "malformed arguments of --skip are refused$taken" $?
+ok $? "malformed arguments of --skip are refused$taken"
 refused --skip 1.1 && grep -q 'skip is for a service of your own' out
-ok "--skip is refused for the built-in key-value store" $?
+ok $? "--skip is refused for the built-in key-value store"
 done_testing

@@ -6,7 +6,7 @@
 # shellcheck source=selftests/user/libmembers.sh
 . "$USER_TEST/selftests/user/libmembers.sh"
 
-[ -x /usr/bin/python3 ] || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without /usr/bin/python3
 
 # program FILE NAME STEP: write svc/FILE.py, a counter service with this name that counts by STEP
 mkdir svc

@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317,SC2119 # functions are called by name
 . "${0%/*}/../lib.sh"
 
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without python3
 
 # fails STATUS TEXT COMMAND...: succeed if the command exits with STATUS and prints TEXT on standard
 # error. Its standard output goes to the file out.
@@ -35,16 +35,16 @@ for key, value in records.items():
     print(json.dumps({"key_hex": key.hex(), "value_hex": value.hex()}))
 END
 kv 100 load records.json >out && kv 100 --json dump >expected && [ "$(wc -l <expected)" = 259 ]
-ok "load reads JSON, with any bytes" $?
+ok $? "load reads JSON, with any bytes"
 kv 100 verify records.json >out && kv 100 verify expected >out
-ok "dump --json writes the loaded records back" $?
+ok $? "dump --json writes the loaded records back"
 check "dump -0 fails and names what it leaves out" fails 2 'key "\\x00\\x00".*NUL' kv 100 -0 dump
 check "dump -0 still writes the records that contain no NUL" grep -qa empty out
 kv 100 --backup dump >backup
-ok "dump --backup succeeds" $?
+ok $? "dump --backup succeeds"
 caught_up
 in_database --backup | cmp - backup
-ok "pbftd --dump-records --backup writes the same backup as pbft-kv" $?
+ok $? "pbftd --dump-records --backup writes the same backup as pbft-kv"
 check "pbftd --dump-records without --backup fails if its output is incomplete" \
 	fails 1 'incomplete' in_database
 
@@ -81,20 +81,20 @@ check "no refused load has stored anything" has /dev/null
 
 { printf '\377\376' && sed 's/$/\r/' backup | iconv -f UTF-8 -t UTF-16LE; } | kv 100 load - >out &&
 	has expected
-ok "a backup is restored from a pipe, also as UTF-16 with CR LF" $?
+ok $? "a backup is restored from a pipe, also as UTF-16 with CR LF"
 
 empty_cluster
 kv 100 put "$(printf '\357\273\277key')" 1
 check "dump refuses to write a line that load would misread" fails 2 'byte-order mark' kv 100 dump
 kv 100 put a "$(printf '1\r')" && kv 100 dump a 2>err | kv 101 verify - >out 2>&1
-ok "a value that ends with CR survives dump and verify" $?
+ok $? "a value that ends with CR survives dump and verify"
 
 printf 'k\t1\nj\t0\nk\t2\nk\t3\n' >table
 kv 100 load table >out && kv 100 verify table | grep -q '^2 keys verified: 2 right'
-ok "load and verify use the last value of a repeated key" $?
+ok $? "load and verify use the last value of a repeated key"
 kv 100 put k 2 && printf 'k\nk\n' >acked
 kv 100 --acked acked verify table | grep -q '^1 keys verified: 1 right'
-ok "verify --acked accepts the last acknowledged value of a key" $?
+ok $? "verify --acked accepts the last acknowledged value of a key"
 kv 100 put k 1
 check "verify --acked rejects a value older than the last acknowledged one" \
 	fails 1 'differs: k' kv 100 --acked acked verify table
@@ -102,7 +102,7 @@ check "verify --acked rejects a value older than the last acknowledged one" \
 printf '%s\n' '{"key":"a:{","value":"\ud83d\ude00\":\\ud800"}' >edited
 kv 100 load edited >out &&
 	[ "$(kv 100 get 'a:{')" = "$(printf '\360\237\230\200":\\ud800')" ] && kv 100 del 'a:{'
-ok "a JSON record with a surrogate pair, escapes and colons is loaded" $?
+ok $? "a JSON record with a surrogate pair, escapes and colons is loaded"
 
 value=$(printf %060000d 0)
 seq 700 | sed "s/\$/\\t$value/" >large
@@ -126,7 +126,7 @@ sys.exit(s.recv(99).startswith(b"-"))' "$1" || bail "pbft-redis refuses $1"
 { seq 700 | sed 's/$/\t(hash)/' && printf '\0zero\t1\n'; } | kv 100 load - >out 2>err
 kv 100 --backup dump >backup && [ "$(wc -l <backup)" = 703 ] && caught_up &&
 	in_database --backup | cmp - backup
-ok "with the service redis, pbft-kv and pbftd write the same backup of strings" $?
+ok $? "with the service redis, pbft-kv and pbftd write the same backup of strings"
 redis 'HSET h f v' && redis 'RPUSH l x' && redis 'SET e 1 EX 9999' && redis 'SET "" 1'
 caught_up
 names_all()

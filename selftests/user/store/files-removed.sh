@@ -10,7 +10,7 @@ for i in 0 1 2 3; do start $i --genesis --journal dir.$i/journal --journal-size 
 all_ready
 if filefrag -v dir.0/journal >extents 2>&1; then
 	! grep -q unwritten extents
-	ok "a new journal has no unwritten extents" $?
+	ok $? "a new journal has no unwritten extents"
 else
 	skip "a new journal has no unwritten extents" "filefrag cannot list extents here"
 fi
@@ -33,5 +33,5 @@ check "a replica logs that its journal was moved back" \
 	within 60 grep -q 'is back in its place' log.3
 check "the cluster still answers" kv 100 put key value
 [ "$(grep -c 'while in use' log.1)" = 2 ] && ! grep -q 'while in use' log.0
-ok "each lost file is reported once, and an intact replica reports none" $?
+ok $? "each lost file is reported once, and an intact replica reports none"
 done_testing

@@ -4,7 +4,7 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 
-[ -x /usr/bin/python3 ] || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without /usr/bin/python3
 
 ctl() { "$bin/pbftctl" "$@" >out 2>err; }
 # run MACHINE VERSION: start a new replica with this version of the counter service

@@ -51,7 +51,7 @@ check "another replica gives the same snapshot, through a pipe" [ "$(value snaps
 check "save fails on a full disk" refuses 'No space left' save ./db.0 /dev/full --last-checkpoint
 mkdir volume && : >volume/file && ln -s volume/file link
 snap save ./db.0 link --last-checkpoint && [ -L link ] && snap verify volume/file
-ok "save follows a symbolic link and keeps it" $?
+ok $? "save follows a symbolic link and keeps it"
 cp first kept
 limited() { (ulimit -f 8 && refuses 'too large' save ./db.0 kept --last-checkpoint); }
 check "save fails at the file size limit" limited

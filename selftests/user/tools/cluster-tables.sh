@@ -71,9 +71,9 @@ END
 }
 
 NO_COLOR='' terminal yes
-ok "top fits a terminal, sorts on a key press, and restores the terminal settings" $?
+ok $? "top fits a terminal, sorts on a key press, and restores the terminal settings"
 NO_COLOR=1 terminal no
-ok "top prints no colour if NO_COLOR is set" $?
+ok $? "top prints no colour if NO_COLOR is set"
 kill "$load"
 
 kill -9 "$replica3"

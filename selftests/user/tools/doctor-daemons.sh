@@ -6,7 +6,7 @@
 # shellcheck source=selftests/user/libmembers.sh
 . "$USER_TEST/selftests/user/libmembers.sh"
 
-[ -x /usr/bin/python3 ] || { echo '1..0 # SKIP there is no python3'; exit 0; }
+skip_without /usr/bin/python3
 
 doctor() { ctl doctor ./db.0 --time 1 "$@" >found 2>&1; }
 has() { text=$1; shift; doctor "$@"; grep -q -e "$text" found; }

@@ -43,11 +43,11 @@ for tool in "$kv get first" "$bench"; do
 	# shellcheck disable=SC2086 # a list of words
 	exits 2 ': -c FILE was not given, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does not exist' \
 		$tool
-	ok "$name: without a cluster file, the error lists the locations tried" $?
+	ok $? "$name: without a cluster file, the error lists the locations tried"
 	cp cluster.conf $site
 	# shellcheck disable=SC2086
 	exits 2 ': -k FILE.* was not given, PBFT_KEY is not set, and /etc/pbft/client.key does not exist' $tool
-	ok "$name: without a key, the error lists the locations tried" $?
+	ok $? "$name: without a key, the error lists the locations tried"
 done
 
 cp keys/client-101.key $site/client.key
@@ -69,15 +69,15 @@ check "pbft-bench reads a key once: it may come from a pipe" from_pipe
 check "pbft-bench: --keys and --clients override PBFT_KEY" \
 	works "$bench" --keys keys --clients 100-101 -n 5 --warmup 0
 exits 2 'client 100 of /etc/pbft/cluster.conf' "$kv" -i 100 get fruit
-ok "an id that does not match the key is refused" $?
+ok $? "an id that does not match the key is refused"
 PBFT_KEY=keys/replica-2.key
 exits 2 'the key belongs to no client' "$kv" get fruit &&
 	exits 2 'belongs to no client' "$bench" -n 5
-ok "a replica's key is refused as a client key" $?
+ok $? "a replica's key is refused as a client key"
 "$ctl" genkey unknown.key
 PBFT_KEY=unknown.key
 exits 2 'unknown.key, cluster file /etc/pbft/cluster.conf: the key belongs to no client' "$kv" get fruit
-ok "a key that is not in the cluster file is refused" $?
+ok $? "a key that is not in the cluster file is refused"
 PBFT_KEY=
 check "an empty PBFT_KEY counts as unset" works "$kv" get fruit
 
@@ -89,32 +89,32 @@ PBFT_CLUSTER=$site/cluster.conf
 check "-c wins over PBFT_CLUSTER" works "$kv" -c cluster.conf get fruit
 PBFT_CLUSTER=none.conf
 exits 2 'PBFT_CLUSTER names none.conf: No such file' "$kv" get fruit
-ok "a PBFT_CLUSTER that names a missing file is an error, with no fallback" $?
+ok $? "a PBFT_CLUSTER that names a missing file is an error, with no fallback"
 unset PBFT_CLUSTER
 
 exits 2 'go together' "$bench" --keys keys && exits 2 'go together' "$bench" --clients 100
-ok "pbft-bench: --keys needs --clients" $?
+ok $? "pbft-bench: --keys needs --clients"
 exits 2 either "$bench" --keys keys --clients 100 -k keys/client-100.key
-ok "pbft-bench: --keys and -k exclude each other" $?
+ok $? "pbft-bench: --keys and -k exclude each other"
 
 # ---- the default files of pbftctl
 cp cluster.conf $site
 here "$ctl" check | grep -q '^/etc/pbft/cluster.conf: cluster 0x'
-ok "pbftctl check reads /etc/pbft/cluster.conf by default" $?
+ok $? "pbftctl check reads /etc/pbft/cluster.conf by default"
 rm $site/cluster.conf
 exits 2 'CLUSTERFILE was not given, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does' "$ctl" check
-ok "pbftctl check without a cluster file lists the locations tried" $?
+ok $? "pbftctl check without a cluster file lists the locations tried"
 for command in setconf syncconf; do
 	exits 2 'missing CLUSTERFILE, and the default file /etc/pbft/r.conf does not exist' "$ctl" $command r
-	ok "pbftctl $command reports that the instance's cluster file is missing" $?
+	ok $? "pbftctl $command reports that the instance's cluster file is missing"
 done
 cp cluster.conf $site/r.conf
 exits 2 'missing --key FILE, and the default file /etc/pbft/r.key does not exist' "$ctl" setconf r
-ok "pbftctl setconf reports that the instance's key file is missing" $?
+ok $? "pbftctl setconf reports that the instance's key file is missing"
 cp keys/client-100.key $site/r.key
 exits 1 '/etc/pbft/r.conf: the key of /etc/pbft/r.key is that of client 100' "$ctl" setconf r
-ok "pbftctl setconf reads the instance's default cluster file and key file" $?
+ok $? "pbftctl setconf reads the instance's default cluster file and key file"
 echo nonsense >$site/r.conf
 exits 1 '^pbftctl syncconf: /etc/pbft/r.conf:1: ' "$ctl" syncconf r
-ok "pbftctl syncconf reads the instance's default cluster file" $?
+ok $? "pbftctl syncconf reads the instance's default cluster file"
 done_testing

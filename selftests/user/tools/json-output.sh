@@ -24,7 +24,7 @@ while text:
     text, j = text[end:].strip(), j + [value]
 sys.exit(not eval(sys.argv[1]))
 END
-	ok "$(echo "$*" | tr -cd ' -~')" $?
+	ok $? "$(echo "$*" | tr -cd ' -~')"
 }
 
 new_cluster
@@ -66,7 +66,7 @@ os.close(reader)
 done = subprocess.run(["pbft-kv", "dump"], stdout=writer, stderr=subprocess.PIPE)
 assert (done.returncode, done.stderr) == (4, b"")
 END
-ok "a closed pipe ends pbft-kv quietly" $?
+ok $? "a closed pipe ends pbft-kv quietly"
 
 stored() { pbftd --dump-records --db db.0 | grep -qa text; }
 within 120 stored
@@ -84,5 +84,5 @@ while b"waiting for the cluster: 2 s" not in text:
     text += os.read(ours, 100)
 kv.kill()
 END
-ok "after two seconds pbft-kv shows on a terminal what it waits for" $?
+ok $? "after two seconds pbft-kv shows on a terminal what it waits for"
 done_testing

@@ -40,10 +40,10 @@ mkdir saved
 for form in utf16 utf16be crlf mac marked blanks; do
 	$form <cluster.conf >saved/cluster.conf
 	(cd saved && "$bin/pbftctl" check cluster.conf) | cmp -s - plain
-	ok "a cluster file is read in the form $form" $?
+	ok $? "a cluster file is read in the form $form"
 	$form <keys/client-100.key >saved/key
 	[ "$("$bin/pbftctl" pubkey saved/key)" = "$public" ] && [ "$("$bin/pbftctl" pubkey <saved/key)" = "$public" ]
-	ok "a key is read in the form $form" $?
+	ok $? "a key is read in the form $form"
 done
 
 # refused FILE WORD: succeed if pbftctl check refuses the file with a message that contains WORD
@@ -92,11 +92,11 @@ clear_store
 iconv -f UTF-8 -t UTF-16LE table >saved/table
 kv 100 load saved/table >out 2>&1
 [ $? = 2 ] && grep -q UTF-16 out && [ -z "$(kv 100 list)" ]
-ok "a table in unmarked UTF-16 is refused, and nothing is stored" $?
+ok $? "a table in unmarked UTF-16 is refused, and nothing is stored"
 utf16 <table | head -c 21 >saved/table
 kv 100 load saved/table >out 2>&1
 [ $? = 2 ] && grep -q UTF-16 out && [ -z "$(kv 100 list)" ]
-ok "a truncated table in UTF-16 is refused, and nothing is stored" $?
+ok $? "a truncated table in UTF-16 is refused, and nothing is stored"
 
 # same FILE [OPTION]: succeed if loading the file and dumping the store reproduces it byte for byte
 same()
@@ -105,41 +105,41 @@ same()
 }
 printf 'a\tends with CR\r\nb\tdoes not\n' >mixed
 same mixed && grep -q 'CR LF' err
-ok "a CR at the end of only some values is kept, with a warning" $?
+ok $? "a CR at the end of only some values is kept, with a warning"
 printf 'a\0ends with CR\r\0\357\273\277b\0\377\376\0' >pairs
 check "with -0 every byte is kept" same pairs -0
 printf 'a\t1\r\nb\t2\r\n' | tr '\n' '\0' | tr '\t' '\0' >pairs
 same pairs -0 && kv 100 dump >out 2>err && grep -q 'use -0' err
-ok "a dump that would not load back unchanged gives a warning" $?
+ok $? "a dump that would not load back unchanged gives a warning"
 
 : >empty
 kv 100 load empty >out 2>err && grep -q 'nothing in it' err && kv 100 verify empty >out 2>err && grep -q 'nothing in it' err
-ok "an empty table is not an error, but gives a warning" $?
+ok $? "an empty table is not an error, but gives a warning"
 
 # Test lists of acknowledged keys (--acked) that an editor has saved with other line endings.
 clear_store
 printf 'pear\t1\n' >table2
 printf apple >list
 kv 100 -q load --acked list table2 >out && printf 'apple\npear\n' | cmp -s - list
-ok "--acked appends a key on a new line if the list lacks a final newline" $?
+ok $? "--acked appends a key on a new line if the list lacks a final newline"
 crlf <list >list.crlf && cp list.crlf kept
 kv 100 -q load --acked list.crlf table2 >out 2>&1
 [ $? = 2 ] && grep -q 'CR LF' out && cmp -s kept list.crlf
-ok "--acked refuses to append to a list with CR LF" $?
+ok $? "--acked refuses to append to a list with CR LF"
 printf 'quince\n' >list
 kv 100 -q verify --acked list table2 >out 2>err
 [ $? = 2 ] && grep -q '1 of its keys' err
-ok "a list without any key of the table verifies nothing, and gives a warning" $?
+ok $? "a list without any key of the table verifies nothing, and gives a warning"
 printf 'apple\r\nplum\n' >list
 kv 100 -q load table >out && kv 100 -q verify --acked list table 2>err | grep -q '^2 keys verified: 2 right'
-ok "a list with both kinds of line ends is verified whole" $?
+ok $? "a list with both kinds of line ends is verified whole"
 
 printf 'Package: a\nArchitecture: all\n \nPackage: b\nArchitecture: all\nText: x\n \n y\n\n  \n' >packages
 kv 100 -q load-dpkg packages | grep -q '^2 of 2' && kv 100 get b:all | grep -qx ' y'
-ok "load-dpkg splits packages at a line of blanks, but not inside a field" $?
+ok $? "load-dpkg splits packages at a line of blanks, but not inside a field"
 printf 'a\0b\t1\n' >table2
 kv 100 -q load table2 2>&1 | grep -q '1 keys have a NUL'
-ok "a key with a NUL gives a warning" $?
+ok $? "a key with a NUL gives a warning"
 printf 'Fruit\t\n' | cat - table | kv 100 -q load - 2>&1 | grep -q 'like a title'
-ok "a first line that looks like a title gives a warning" $?
+ok $? "a first line that looks like a title gives a warning"
 done_testing
