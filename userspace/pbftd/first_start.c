@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The first start of a replica after pbftctl join: see first_start.h. */
 #include <ctype.h>
-#include <poll.h>
 #include <unistd.h>
 
 #include "first_start.h"
@@ -10,8 +9,9 @@
 #include "lib/log/log.h"
 #include "lib/util/file.h"
 #include "pbftd/membership/join_lists.h"
+#include "pbftd/monitor/sd_notify.h"
 
-#define POLL_MS		10
+#define POLL_INTERVAL	(10 * NSEC_PER_MSEC)
 #define ASK_INTERVAL	(250 * NSEC_PER_MSEC)
 #define LOG_INTERVAL	(2 * NSEC_PER_SEC)
 /* After this time without a decision, we also ask whether our epoch has ended. */
@@ -161,9 +161,8 @@ static void receive(struct first_start *f, u64 now)
 	}
 }
 
-static int decide(struct first_start *f, int stop_fd, struct pbft_watchdog *watchdog)
+static int decide(struct first_start *f, struct daemon *d)
 {
-	struct pollfd stop = { .fd = stop_fd, .events = POLLIN };
 	u64 ask_at = 0;
 
 	for (;;) {
@@ -178,8 +177,7 @@ static int decide(struct first_start *f, int stop_fd, struct pbft_watchdog *watc
 			ask(f, awaited, now);
 			ask_at = now + ASK_INTERVAL;
 		}
-		pbft_watchdog_tick(watchdog, now);
-		if (poll(&stop, 1, POLL_MS) > 0)
+		if (pbft_tasks_pause(d, POLL_INTERVAL))
 			return -EINTR;
 		receive(f, now_ns());
 	}
@@ -208,10 +206,10 @@ static int load_nonce(struct first_start *f)
 	return ret;
 }
 
-int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchdog *watchdog,
-		     struct pbft_activity_file *activity, bool *genesis)
+int pbft_first_start(struct daemon *d, bool *genesis)
 {
-	struct first_start f = { .p = p, .activity = activity, .began = now_ns() };
+	struct pbft_node_config *p = d->config;
+	struct first_start f = { .p = p, .activity = d->activity, .began = now_ns() };
 	int rc = load_nonce(&f);
 
 	if (rc <= 0)
@@ -221,7 +219,7 @@ int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchd
 		return pbft_first_start_done(p);
 	pbft_notify_ready();
 	pbft_notify("STATUS=Waits for the other machines to join");
-	rc = load_lists(&f) ?: decide(&f, stop_fd, watchdog);
+	rc = load_lists(&f) ?: decide(&f, d);
 	*genesis = !rc && !f.epoch_ended && !pbft_joined_before(&f.lists);
 	pbft_cert_fetch_end(&f.ask_lists);
 	pbft_cert_fetch_end(&f.ask_relay);

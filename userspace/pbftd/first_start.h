@@ -10,18 +10,15 @@
 #ifndef PBFT_PBFTD_FIRST_START_H
 #define PBFT_PBFTD_FIRST_START_H
 
-#include "pbftd/config/node_config.h"
-#include "pbftd/monitor/activity.h"
-#include "pbftd/monitor/sd_notify.h"
+#include "daemon.h"
 
 /*
  * If pbftctl join has just installed this replica, ask the other voters whether it has joined
  * before. If it has not, set *@genesis, which lets it start as a replica that has never voted. Our
- * TCP listener must be running. Return 0, -EINTR when @stop_fd becomes readable, or -errno with a
- * message in p->err.
+ * TCP listener must be running. Return 0, -EINTR if the daemon is told to stop, or -errno with a
+ * message in d->config->err.
  */
-int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchdog *watchdog,
-		     struct pbft_activity_file *activity, bool *genesis);
+int pbft_first_start(struct daemon *d, bool *genesis);
 /*
  * Remove the marker file of pbftctl join. Call this once the replica runs, because its journal then
  * records whether it has voted. Return 0, or -errno with p->err.

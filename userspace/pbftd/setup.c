@@ -5,6 +5,7 @@
 
 #include "apply/version.h"
 #include "daemon.h"
+#include "pbftd/backend/control.h"
 #include "pbftd/membership/failure_vote.h"
 #include "pbftd/first_start.h"
 #include "lib/config/resolve.h"
@@ -13,30 +14,23 @@
 #include "lib/log/log.h"
 #include "services/exec/exec.h"
 
-int pbft_config_error(struct daemon *d, int rc)
-{
-	if (rc < 0)
-		snprintf(d->err, sizeof(d->err), "%s", d->manager.config.err);
-	return rc;
-}
-
 /* The pidfile stays locked while we run, so that a second daemon cannot overwrite or remove it. */
 static int write_pidfile(struct daemon *d)
 {
 	char text[16];
 	int len = snprintf(text, sizeof(text), "%d\n", (int)getpid()), fd, rc;
 
-	if (!d->o.pidfile || d->pidfd >= 0)
+	if (!d->o->pidfile || d->pidfd >= 0)
 		return 0;
 again:
-	fd = open(d->o.pidfile, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-	rc = fd < 0 ? 0 : pbft_lock(fd, d->o.pidfile);
+	fd = open(d->o->pidfile, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+	rc = fd < 0 ? 0 : pbft_lock(fd, d->o->pidfile);
 	if (rc)
 		close(fd);
 	if (rc == -ESTALE)
 		goto again;	/* an exiting daemon has just unlinked the file */
 	if (rc) {
-		snprintf(d->err, sizeof(d->err), "%s: %s", d->o.pidfile,
+		snprintf(d->err, sizeof(d->err), "%s: %s", d->o->pidfile,
 			 rc == -EWOULDBLOCK ? "another running daemon has this pidfile" :
 					      strerror(-rc));
 		return -EBUSY;
@@ -44,7 +38,7 @@ again:
 	d->pidfd = fd;
 	if (fd >= 0 && !ftruncate(fd, 0) && write(fd, text, len) == len)
 		return 0;
-	snprintf(d->err, sizeof(d->err), "%s: %s", d->o.pidfile, strerror(errno));
+	snprintf(d->err, sizeof(d->err), "%s: %s", d->o->pidfile, strerror(errno));
 	return -EIO;
 }
 
@@ -52,7 +46,7 @@ static void remove_pidfile(struct daemon *d)
 {
 	if (d->pidfd < 0)
 		return;
-	unlink(d->o.pidfile);
+	unlink(d->o->pidfile);
 	close(d->pidfd);
 }
 
@@ -66,11 +60,11 @@ static int open_control(struct daemon *d)
 {
 	char path[PATH_MAX];
 
-	if (d->o.control)
-		return pbft_control_open(&d->control, d->o.control, d->backend, d->err, sizeof(d->err));
-	if (!d->o.userspace || !d->o.db)
+	if (d->o->control)
+		return pbft_control_open(&d->control, d->o->control, d->backend, d->err, sizeof(d->err));
+	if (!d->o->userspace || !d->o->db)
 		return 0;
-	snprintf(path, sizeof(path), "%s/" PBFT_CONTROL_FILE, d->o.db);
+	snprintf(path, sizeof(path), "%s/" PBFT_CONTROL_FILE, d->o->db);
 	if (pbft_control_open(&d->control, path, d->backend, d->err, sizeof(d->err)))
 		pbft_log(LOG_WARNING, "%s; use --control to choose another path", d->err);
 	return 0;
@@ -78,7 +72,7 @@ static int open_control(struct daemon *d)
 
 static void starts(struct daemon *d, const char *step)
 {
-	pbft_activity_set(&d->activity, PBFT_STARTS,
+	pbft_activity_set(d->activity, PBFT_STARTS,
 			  "the daemon is starting, and %s.\nWait for it. If this takes minutes, read its log and check its disk.",
 			  step);
 }
@@ -88,16 +82,14 @@ static int skip_operations(struct daemon *d)
 	int rc = 0;
 	u32 i;
 
-	for (i = 0; !rc && i < d->o.n_skip; i++)
-		rc = pbft_store_skip(d->store, d->o.skip[i].seq, d->o.skip[i].number);
-	if (rc)
-		snprintf(d->err, sizeof(d->err), "%s", d->store->err);
-	return rc;
+	for (i = 0; !rc && i < d->o->n_skip; i++)
+		rc = pbft_store_skip(d->store, d->o->skip[i].seq, d->o->skip[i].number);
+	return pbft_daemon_error(d, rc, d->store->err);
 }
 
 static int start_services(struct daemon *d)
 {
-	struct options *o = &d->o;
+	struct options *o = d->o;
 	const char *command = o->next_exec.service;
 	const struct pbft_service_ops *now, *next;
 	int rc = pbft_service_exec(&o->store.service, &o->exec, d->err, sizeof(d->err));
@@ -132,14 +124,13 @@ static int check_version(struct daemon *d)
 
 	if (!rc || (rc == -EINVAL && d->store->head.time < recent))
 		return 0;
-	snprintf(d->err, sizeof(d->err), "%s", d->store->err);
-	return rc;
+	return pbft_daemon_error(d, rc, d->store->err);
 }
 
 static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 {
-	const struct pbft_cluster *c = d->manager.config.cluster;
-	struct options *o = &d->o;
+	const struct pbft_cluster *c = d->config->cluster;
+	struct options *o = d->o;
 	int rc = 0;
 
 	if (d->store || !o->db)
@@ -165,10 +156,10 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 {
 	const u32 epoch = p->cluster->cfg.epoch;
-	struct pbft_user_opts *u = &d->o.user;
+	struct pbft_user_opts *u = &d->o->user;
 	int rc;
 
-	d->o.store.follows = p->founded;
+	d->o->store.follows = p->founded;
 	rc = open_state(d, p->cluster->cfg.cluster, epoch, pbft_is_voter(p) ? p->self->id : PBFT_N_MAX) ?:
 		     pbft_config_error(d, pbft_epoch_switch(p, d->store));
 	if (!rc)
@@ -181,10 +172,9 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 		 */
 		d->executed = d->store->head.seq + p->cluster->cfg.k;
 	if (!rc && p->self)
-		rc = pbft_config_error(d, pbft_listener_open(&d->manager.listeners, p, p->cluster));
+		rc = pbft_config_error(d, pbft_listener_open(&d->manager->listeners, p, p->cluster));
 	if (!rc)
-		rc = pbft_config_error(d, pbft_first_start(p, d->sigfd, &d->watchdog, &d->activity,
-							   &u->genesis));
+		rc = pbft_config_error(d, pbft_first_start(d, &u->genesis));
 	starts(d, "opens its journal");
 	if (!rc && u->genesis && !p->own && !d->store->head.seq)
 		d->executed = 0;
@@ -201,7 +191,7 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 
 static int open_backend(struct daemon *d, struct pbft_node_config *p)
 {
-	struct options *o = &d->o;
+	struct options *o = d->o;
 	int rc;
 
 	if (p->cluster && o->user.self < 0)
@@ -232,20 +222,16 @@ static int open_backend(struct daemon *d, struct pbft_node_config *p)
 
 static int open_replica(struct daemon *d)
 {
-	const struct options *o = &d->o;
-	int rc = open_backend(d, &d->manager.config) ?:
+	const struct options *o = d->o;
+	int rc = open_backend(d, d->config) ?:
 		 open_state(d, d->backend->cluster, d->backend->epoch, d->backend->self);
 
 	if (rc)
 		return rc;
 	d->app = pbft_app_create(d->store, o->null_reply);
-	if (!d->app) {
-		snprintf(d->err, sizeof(d->err), "out of memory");
-		return -ENOMEM;
-	}
-	if (o->metrics.ss_family)
-		rc = pbft_metrics_open(&d->metrics, &o->metrics, d->backend, d->err, sizeof(d->err));
-	return rc ?: write_pidfile(d) ?: open_control(d);
+	if (!d->app)
+		return pbft_daemon_error(d, -ENOMEM, "out of memory");
+	return write_pidfile(d) ?: open_control(d);
 }
 
 /*
@@ -263,7 +249,7 @@ static int open_member(struct daemon *d, struct pbft_node_config *p)
 		return rc;
 	pbft_log(LOG_ERR, "%s; this replica does not vote until it can listen there. To give it another address, run \"pbftctl change move ID ENDPOINT\"",
 		 d->err);
-	pbft_activity_set(&d->activity, PBFT_AWAITS_ENDPOINT,
+	pbft_activity_set(d->activity, PBFT_AWAITS_ENDPOINT,
 			  "replica %u does not run: %s.\n%s. To give it another address, run \"pbftctl change move %u ENDPOINT\".",
 			  p->self->id, d->err, rc == -EADDRINUSE ?
 			  "Stop the program that has this port, or this daemon if it is a second one with the same key" :
@@ -274,20 +260,20 @@ static int open_member(struct daemon *d, struct pbft_node_config *p)
 
 bool pbft_daemon_endpoint_is_back(struct daemon *d)
 {
-	struct pbft_node_config *p = &d->manager.config;
+	struct pbft_node_config *p = d->config;
 
 	return p->no_endpoint && !pbft_node_check_listen(p, p->cluster) &&
-	       !pbft_listener_open(&d->manager.listeners, p, p->cluster);
+	       !pbft_listener_open(&d->manager->listeners, p, p->cluster);
 }
 
 int pbft_daemon_open(struct daemon *d)
 {
-	struct pbft_node_config *p = &d->manager.config;
+	struct pbft_node_config *p = d->config;
 	int rc = 0;
 
 	starts(d, "opens its database and its service");
-	if (d->o.user.cluster_path && !p->cluster)
-		rc = pbft_config_error(d, pbft_node_open(p, &d->o));
+	if (d->o->user.cluster_path && !p->cluster)
+		rc = pbft_config_error(d, pbft_node_open(p, d->o));
 	if (rc)
 		return rc;
 	if (p->cluster)
@@ -296,17 +282,13 @@ int pbft_daemon_open(struct daemon *d)
 		rc = open_member(d, p);
 	else
 		rc = open_replica(d);
-	if (rc)
-		return rc;
-	pbft_manager_begin(&d->manager, d->store, d->backend);
-	pbft_reporter_begin(&d->reporter, d->store, d->backend, &d->activity);
-	return 0;
+	return rc ?: pbft_tasks_begin(d, PBFT_SCOPE_MEMBER);
 }
 
 static int serve_open_clients(struct daemon *d)
 {
-	struct pbft_listeners *listeners = &d->manager.listeners;
-	struct pbft_node_config *p = &d->manager.config;
+	struct pbft_listeners *listeners = &d->manager->listeners;
+	struct pbft_node_config *p = d->config;
 
 	if (!d->backend->open_clients)
 		return 0;
@@ -314,26 +296,15 @@ static int serve_open_clients(struct daemon *d)
 		pbft_log(LOG_WARNING, "the cluster file sets OpenClients, but this replica cannot serve open (unregistered) clients: start pbftd with the cluster file (-c), the key (-k) and --db");
 		return 0;
 	}
-	return pbft_config_error(d, pbft_listener_open(listeners, p, p->cluster) ?:
-				 pbft_relay_begin(&d->relay, &listeners->frontend, p, d->store,
-						  pbft_app_open_share(d->app)));
+	d->frontend = &listeners->frontend;
+	return pbft_config_error(d, pbft_listener_open(listeners, p, p->cluster));
 }
 
 int pbft_daemon_bound(struct daemon *d)
 {
-	const bool has_clock = d->store && d->store->service && d->store->service->tick;
-
-	/* The other daemons report the time already, so accept their clients from the start. */
-	if (has_clock && d->backend->can_vote)
-		d->backend->ops->add_limit_clients(d->backend);
-	if (d->store && d->backend->can_vote)
-		pbft_limit_voter_begin(&d->limit_voter, pbft_app_limit(d->app),
-				       d->manager.config.key);
-	else if (has_clock)
-		pbft_log(LOG_WARNING, "this daemon cannot report the time to the cluster, because %s; leases expire and compaction frees space only while at least f + 1 voters report it",
-			 d->backend->why_no_client);
-	return pbft_config_error(d, pbft_first_start_done(&d->manager.config)) ?:
-	       serve_open_clients(d);
+	d->announce = pbft_app_limit(d->app);
+	return pbft_config_error(d, pbft_first_start_done(d->config)) ?: serve_open_clients(d) ?:
+	       pbft_tasks_begin(d, PBFT_SCOPE_BOUND);
 }
 
 /* ---- closing: afterwards d->err is empty or has the error message ------------------- */
@@ -346,17 +317,16 @@ static void stop_failed(struct daemon *d, const char *why)
 
 void pbft_daemon_close_clients(struct daemon *d)
 {
-	pbft_member_client_end(&d->manager.member_client);
-	pbft_relay_end(&d->relay);
-	pbft_limit_voter_end(&d->limit_voter);
+	pbft_member_client_end(&d->manager->member_client);
+	pbft_tasks_end(d, PBFT_SCOPE_BOUND);
+	d->frontend = NULL;
 }
 
 static void close_replica(struct daemon *d)
 {
 	d->err[0] = 0;
 	pbft_daemon_close_clients(d);
-	pbft_reporter_end(&d->reporter);
-	pbft_metrics_close(d->metrics);
+	pbft_tasks_end(d, PBFT_SCOPE_MEMBER);
 	pbft_control_unlink(d->control);
 	if (d->app)
 		pbft_app_finish(d->app);
@@ -368,9 +338,8 @@ static void close_replica(struct daemon *d)
 	if (d->backend)
 		d->backend->ops->close(d->backend);
 	pbft_app_destroy(d->app);
-	pbft_manager_end(&d->manager);
-	pbft_addresses_end(&d->addresses);
-	d->metrics = NULL;
+	pbft_manager_end(d->manager);
+	d->announce = NULL;
 	d->backend = NULL;
 	d->app = NULL;
 }
@@ -379,17 +348,17 @@ static void close_state(struct daemon *d)
 {
 	pbft_store_close(d->store);
 	d->store = NULL;
-	if (!d->o.exec.service)
+	if (!d->o->exec.service)
 		return;
-	pbft_service_exec_stop(d->o.store.service);
-	pbft_service_exec_stop(d->o.store.next_service);
-	d->o.store.service = NULL;
-	d->o.store.next_service = NULL;
+	pbft_service_exec_stop(d->o->store.service);
+	pbft_service_exec_stop(d->o->store.next_service);
+	d->o->store.service = NULL;
+	d->o->store.next_service = NULL;
 	/*
 	 * Turn off --record for any restart of the service. A restart happens only after a failure,
 	 * and the recording of the service's input should end at the failure.
 	 */
-	d->o.exec.record = NULL;
+	d->o->exec.record = NULL;
 }
 
 void pbft_daemon_stop_replica(struct daemon *d)
@@ -409,11 +378,12 @@ void pbft_daemon_stop_replica(struct daemon *d)
 void pbft_daemon_close(struct daemon *d)
 {
 	close_replica(d);
-	pbft_listeners_close(&d->manager.listeners);
-	pbft_key_file_check(&d->manager.config, U64_MAX);
-	pbft_node_close(&d->manager.config);
+	pbft_tasks_end(d, PBFT_SCOPE_PROCESS);
+	pbft_listeners_close(&d->manager->listeners);
+	pbft_key_file_check(d->config, U64_MAX);
+	pbft_node_close(d->config);
 	close_state(d);
-	pbft_activity_end(&d->activity);
+	pbft_activity_end(d->activity);
 	remove_pidfile(d);
 	pbft_control_close(d->control, d->err);
 }

@@ -321,7 +321,6 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 	recover(app, now);
 	if (failed(app) || app->backend->lost)
 		return;
-	pbft_usage_log_tick(&app->usage, app->st, app->backend, now);
 	check_store(app, pbft_announce_tick(&app->announce, now));
 	pbft_trace_tick(&app->trace, now);
 	check_store(app, pbft_origin_check_tick(&app->origin, now));

@@ -18,7 +18,6 @@
 #include "lib/util/clock.h"
 #include "limit_announce.h"
 #include "origin_check.h"
-#include "usage_log.h"
 
 /* Commit a group of batches and send its results once it has this many batches or bytes. */
 #define GROUP_MAX	512
@@ -65,7 +64,6 @@ struct pbft_app {
 	struct app_fetch fetch;
 	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce announce;
-	struct pbft_usage_log usage;
 	struct pbft_time_budget open_share;
 	struct pbft_waiters waiters;
 	struct pbft_trace trace;

@@ -14,6 +14,8 @@
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
 #include "limit_voter.h"
+#include "pbftd/config/node_config.h"
+#include "pbftd/loop/task.h"
 #include "apply/cluster_version.h"
 #include "apply/limit.h"
 #include "store/format.h"
@@ -419,3 +421,42 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 		v->due = min(v->due, v->ticker.due);
 	return 0;
 }
+
+static int begin(struct pbft_task *t)
+{
+	struct pbft_limit_voter *v = t->state;
+	struct daemon *d = t->d;
+	const bool has_clock = d->store && d->store->service && d->store->service->tick;
+
+	if (has_clock && !d->backend->can_vote)
+		pbft_log(LOG_WARNING, "this daemon cannot report the time to the cluster, because %s; leases expire and compaction frees space only while at least f + 1 voters report it",
+			 d->backend->why_no_client);
+	if (!d->store || !d->backend->can_vote)
+		return PBFT_TASK_UNUSED;
+	/* The other daemons report the time already, so accept their clients from the start. */
+	if (has_clock)
+		d->backend->ops->add_limit_clients(d->backend);
+	pbft_limit_voter_begin(v, d->announce, d->config->key);
+	t->client = &v->client;
+	return 0;
+}
+
+static int run(struct pbft_task *t, u64 now)
+{
+	struct pbft_limit_voter *v = t->state;
+	int rc;
+
+	v->due = t->due;
+	rc = pbft_limit_voter_tick(v, now);
+	t->due = v->due;
+	return pbft_daemon_error(t->d, rc, t->d->store->err);
+}
+
+static void end(struct pbft_task *t)
+{
+	pbft_limit_voter_end(t->state);
+}
+
+const struct pbft_task_ops pbft_voter_task = {
+	.size = sizeof(struct pbft_limit_voter), .eager = true, .begin = begin, .run = run, .end = end,
+};

@@ -330,16 +330,20 @@ int pbft_control_open(struct pbft_control **out, const char *path, struct pbft_b
 	return 0;
 }
 
-int pbft_control_fd(const struct pbft_control *c)
+/* The socket outlives its task, because the reply to DOWN waits until the replica is closed. */
+static int begin(struct pbft_task *t)
 {
-	return c ? c->server.fd : -1;
+	t->fd = t->d->control ? t->d->control->server.fd : -1;
+	return 0;
 }
 
-bool pbft_control_poll(struct pbft_control *c)
+static bool serve(struct pbft_task *t)
 {
-	pbft_server_poll(&c->server);
-	return c->down;
+	pbft_server_poll(&t->d->control->server);
+	return t->d->control->down;
 }
+
+const struct pbft_task_ops pbft_control_task = { .begin = begin, .serve = serve };
 
 void pbft_control_unlink(struct pbft_control *c)
 {

@@ -5,7 +5,7 @@
 #ifndef PBFT_PBFTD_BACKEND_CONTROL_H
 #define PBFT_PBFTD_BACKEND_CONTROL_H
 
-#include "pbftd/loop/backend.h"
+#include "pbftd/loop/task.h"
 
 struct pbft_control;
 
@@ -15,11 +15,8 @@ struct pbft_control;
  */
 int pbft_control_open(struct pbft_control **out, const char *path, struct pbft_backend *b,
 		      char *err, size_t errlen);
-/* Answer pending commands. Return true if the replica was told to shut down. */
-bool pbft_control_poll(struct pbft_control *c);
 
 /* The functions below accept a NULL @c. */
-int pbft_control_fd(const struct pbft_control *c);
 void pbft_control_event(struct pbft_control *c, enum pbft_nl_event event, u32 suspect);
 /*
  * Remove the socket's file. Call this while the database is still locked, because afterwards

@@ -1,10 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0
-#include "addresses.h"
+/* Updates the replica's peer addresses when their host names resolve to new ones. */
 #include "lib/config/resolve.h"
 #include "lib/log/log.h"
 #include "lib/netlink/netlink.h"
+#include "pbftd/config/node_config.h"
+#include "pbftd/loop/task.h"
 
 #define INTERVAL	(500 * NSEC_PER_MSEC)
+
+struct pbft_addresses {
+	/* The value of pbft_resolver_changes() when we last gave the replica new addresses. */
+	u64 changes;
+	u64 unresolved;			/* voters whose failed lookup has been logged */
+	/*
+	 * The cluster file as last read, or NULL. In a cluster without administrators we read the
+	 * file again whenever it is modified, because pbftctl reload does not tell the daemon.
+	 */
+	struct pbft_cluster *reread;
+	struct timespec modified;
+	struct sockaddr_storage logged[PBFT_N_MAX];
+};
 
 /*
  * Return the cluster file in use. If the cluster has administrators, that is the file agreed in the
@@ -79,42 +94,45 @@ static void log_change(struct pbft_addresses *a, const struct pbft_node *node, b
 	pbft_log(LOG_INFO, "the host name of replica %u, %s, resolves to %s", node->id, node->host, text);
 }
 
-void pbft_addresses_tick(struct pbft_addresses *a, const struct pbft_node_config *p,
-			 struct pbft_backend *b, u64 now)
+static int run(struct pbft_task *t, u64 now)
 {
+	const struct pbft_node_config *p = t->d->config;
+	struct pbft_backend *b = t->d->backend;
+	struct pbft_addresses *a = t->state;
 	struct sockaddr_storage addr[PBFT_N_MAX];
 	const struct pbft_cluster *c;
 	u64 named, silent, changes, known;
 	struct pbft_nl_instance *in;
 
-	if (now < a->due)
-		return;
-	a->due = p->cluster ? now + INTERVAL : U64_MAX;
 	c = p->cluster ? current(a, p) : NULL;
 	named = c ? named_peers(c, b->self) : 0;
 	if (!named)
-		return;
+		return 0;
 	changes = pbft_resolver_changes();
 	silent = silent_peers(b);
 	for_each_replica(id, named)
 		pbft_node_address(&c->replicas[id], silent >> id & 1 ? PBFT_RESOLVE_SILENT :
 								       PBFT_RESOLVE_NORMAL, addr);
 	if (changes == a->changes)
-		return;
+		return 0;
 	in = b->ops->instance(b);
 	if (!in)
-		return;
+		return 0;
 	known = pbft_cluster_next_addresses(c, &in->cluster, addr);
 	pbft_nl_instance_free(in);
 	if (b->ops->set_addresses(b, named, addr))
-		return;
+		return 0;
 	a->changes = changes;
 	for_each_replica(id, named)
 		log_change(a, &c->replicas[id], known >> id & 1);
+	return 0;
 }
 
-void pbft_addresses_end(struct pbft_addresses *a)
+static void end(struct pbft_task *t)
 {
-	pbft_cluster_close(a->reread);
-	memset(a, 0, sizeof(*a));
+	pbft_cluster_close(((struct pbft_addresses *)t->state)->reread);
 }
+
+const struct pbft_task_ops pbft_addresses_task = {
+	.size = sizeof(struct pbft_addresses), .period = INTERVAL, .run = run, .end = end,
+};

@@ -218,11 +218,6 @@ u64 pbft_member_client_tick(struct pbft_manager *s, u64 now)
 	return pbft_client_deadline(sp->client.session);
 }
 
-int pbft_member_client_fd(const struct pbft_member_client *sp)
-{
-	return sp->client.session ? pbft_client_fd(sp->client.session) : -1;
-}
-
 void pbft_member_client_end(struct pbft_member_client *sp)
 {
 	pbft_readiness_end(&sp->readiness);

@@ -17,13 +17,19 @@
  */
 #define SIZE_STEP	(1u << 20)
 
-void pbft_manager_begin(struct pbft_manager *s, struct pbft_store *st, struct pbft_backend *b)
+static int begin(struct pbft_task *t)
 {
-	s->st = st;
-	s->backend = b;
-	s->due = s->config.cluster && pbft_has_admins(&s->config) ? 0 : U64_MAX;
-	if (!s->due)
-		st->opts.file = s->config.cluster;
+	struct pbft_manager *s = t->d->manager;
+
+	s->task = t;
+	s->st = t->d->store;
+	s->backend = t->d->backend;
+	t->client = &s->member_client.client;
+	if (s->config.cluster && pbft_has_admins(&s->config))
+		s->st->opts.file = s->config.cluster;
+	else
+		t->due = U64_MAX;
+	return 0;
 }
 
 void pbft_manager_end(struct pbft_manager *s)
@@ -147,7 +153,7 @@ static int collect_bootstrap_cert(struct pbft_manager *s, u64 now)
 	rc = g->have ? 0 : pbft_signatures_sign(g, p, pbft_bootstrap_cert(p->cluster), now);
 	rc = rc ?: pbft_signatures_tick(g, p, pbft_cert_id(p->cluster, PBFT_CERT_BOOTSTRAP),
 					ASK_AGAIN, now);
-	s->due = min(s->due, g->poll_at);
+	s->task->due = min(s->task->due, g->poll_at);
 	return rc;
 }
 
@@ -221,7 +227,7 @@ static int close_epoch(struct pbft_manager *s, u64 now)
 		free(text);
 	}
 	rc = rc ?: pbft_signatures_tick(g, &s->config, cert_id, cert_poll_interval(s, now), now);
-	s->due = min(s->due, g->poll_at);
+	s->task->due = min(s->task->due, g->poll_at);
 	return rc ?: g->complete ? PBFT_RESTART_REPLICA : 0;
 }
 
@@ -246,18 +252,12 @@ static int without_config(struct pbft_manager *s)
 	return 0;
 }
 
-int pbft_manager_tick(struct pbft_manager *s, u64 now)
+/* Apply agreed membership changes, and collect the signatures for certificates. */
+static int manage(struct pbft_manager *s, u64 now)
 {
 	int rc;
 
-	if (!s->config.cluster)
-		return without_config(s);
-	pbft_key_file_check(&s->config, now);
-	if (s->backend && s->members.next)
-		pbft_readiness_batch(&s->member_client.readiness, &s->st->head);
-	if (!s->st || (now < s->due && !state_changed(s) && !root_to_sign(s)))
-		return 0;
-	s->due = now + TICK;
+	s->task->due = now + TICK;
 	rc = s->backend ? read_state(s) : 0;
 	if (!rc && s->changed)
 		rc = apply_changes(s);
@@ -267,10 +267,26 @@ int pbft_manager_tick(struct pbft_manager *s, u64 now)
 	     (s->backend ? collect_bootstrap_cert(s, now) ?: publish_requirements(s, now) : 0);
 	if (rc || !s->config.self)
 		return rc;
-	s->due = min(s->due, pbft_clone_tick(&s->listeners.clone, &s->config, now));
+	s->task->due = min(s->task->due, pbft_clone_tick(&s->listeners.clone, &s->config, now));
 	pbft_detect_failures(s, now);
-	s->due = min(s->due, pbft_member_client_tick(s, now));
+	s->task->due = min(s->task->due, pbft_member_client_tick(s, now));
 	if (s->changed)
-		s->due = now;
+		s->task->due = now;
 	return 0;
 }
+
+static int run(struct pbft_task *t, u64 now)
+{
+	struct pbft_manager *s = t->d->manager;
+
+	if (!s->config.cluster)
+		return without_config(s);
+	pbft_key_file_check(&s->config, now);
+	if (s->backend && s->members.next)
+		pbft_readiness_batch(&s->member_client.readiness, &s->st->head);
+	if (!s->st || (now < t->due && !state_changed(s) && !root_to_sign(s)))
+		return 0;
+	return pbft_daemon_error(t->d, manage(s, now), s->config.err);
+}
+
+const struct pbft_task_ops pbft_manager_task = { .eager = true, .begin = begin, .run = run };

@@ -8,7 +8,7 @@
 #define PBFT_PBFTD_MEMBERSHIP_MANAGER_H
 
 #include "listener.h"
-#include "pbftd/loop/self_client.h"
+#include "pbftd/loop/task.h"
 #include "signatures.h"
 #include "readiness.h"
 
@@ -47,7 +47,7 @@ struct pbft_manager {
 	struct pbft_node_config config;	/* config.err also holds the manager's errors */
 	struct pbft_listeners listeners;
 
-	/* The fields below are valid from pbft_manager_begin() to pbft_manager_end(). */
+	/* The fields below are valid from the beginning of the task to pbft_manager_end(). */
 	struct pbft_store *st;
 	struct pbft_backend *backend;	/* NULL on a standby */
 	struct pbft_members members;	/* the committed membership */
@@ -62,29 +62,16 @@ struct pbft_manager {
 	 * (readiness.h), and the state's size at that time.
 	 */
 	u64 published_at, published_size;
-	u64 due;
+	struct pbft_task *task;
 };
 
-/* A return code that tells the main loop to restart the replica with the current configuration. */
-#define PBFT_RESTART_REPLICA	1
-
-void pbft_manager_begin(struct pbft_manager *s, struct pbft_store *st, struct pbft_backend *b);
+/* Call after the manager's task has ended and the last batch has been executed. */
 void pbft_manager_end(struct pbft_manager *s);
-/*
- * Apply agreed membership changes, and collect the signatures for certificates. Call in every
- * event-loop iteration, and no later than s->due. Return 0, PBFT_RESTART_REPLICA, or -errno with a
- * message in s->config.err.
- */
-int pbft_manager_tick(struct pbft_manager *s, u64 now);
 
 /* ---- client.c ------------------------------------------------------------------------- */
 
-/*
- * Process replies and submit the membership operation that is due. Return when to call again; call
- * earlier if the descriptor is readable.
- */
+/* Process replies and submit the membership operation that is due. Return when to call again. */
 u64 pbft_member_client_tick(struct pbft_manager *s, u64 now);
-int pbft_member_client_fd(const struct pbft_member_client *sp);
 void pbft_member_client_end(struct pbft_member_client *sp);
 
 /* ---- failure_detector.c --------------------------------------------------------------- */

@@ -7,12 +7,25 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "file_watch.h"
 #include "lib/util/clock.h"
 #include "lib/log/log.h"
+#include "self_check.h"
 
 #define CHECK_INTERVAL	NSEC_PER_SEC
 #define REPORT_INTERVAL	(600 * NSEC_PER_SEC)
+
+struct pbft_watched_file {
+	const char *role;	/* "database" or "journal"; NULL if not watched */
+	char path[PATH_MAX];
+	dev_t dev;
+	ino_t ino;
+	/* When we last logged that the file is gone, or 0 while the file is in place. */
+	u64 reported_at;
+};
+
+struct pbft_file_watch {
+	struct pbft_watched_file database, journal;
+};
 
 static void watch(struct pbft_watched_file *f, const char *role, const struct stat *sb)
 {
@@ -21,12 +34,14 @@ static void watch(struct pbft_watched_file *f, const char *role, const struct st
 	f->ino = sb->st_ino;
 }
 
-void pbft_file_watch_begin(struct pbft_file_watch *w, struct pbft_store *st, const char *journal)
+static int begin(struct pbft_task *t)
 {
+	const char *journal = t->d->o->user.journal;
+	struct pbft_store *st = t->d->store;
+	struct pbft_file_watch *w = t->state;
 	struct stat sb = { 0 };
 	int fd;
 
-	memset(w, 0, sizeof(*w));
 	/* Also watch a journal that is already missing, so that the first check reports it. */
 	if (journal && (stat(journal, &sb) || S_ISREG(sb.st_mode))) {
 		snprintf(w->journal.path, sizeof(w->journal.path), "%s", journal);
@@ -36,6 +51,7 @@ void pbft_file_watch_begin(struct pbft_file_watch *w, struct pbft_store *st, con
 		snprintf(w->database.path, sizeof(w->database.path), "%s/data.mdb", st->opts.dir);
 		watch(&w->database, "database", &sb);
 	}
+	return 0;
 }
 
 static void check(struct pbft_watched_file *f, u64 now)
@@ -61,11 +77,16 @@ static void check(struct pbft_watched_file *f, u64 now)
 		 err ? strerror(err) : "another file has its name");
 }
 
-void pbft_file_watch_tick(struct pbft_file_watch *w, u64 now)
+static int run(struct pbft_task *t, u64 now)
 {
-	if (now < w->due)
-		return;
-	w->due = now + CHECK_INTERVAL;
+	struct pbft_file_watch *w = t->state;
+
 	check(&w->database, now);
 	check(&w->journal, now);
+	t->d->check->files_gone = w->database.reported_at || w->journal.reported_at;
+	return 0;
 }
+
+const struct pbft_task_ops pbft_file_watch_task = {
+	.size = sizeof(struct pbft_file_watch), .period = CHECK_INTERVAL, .begin = begin, .run = run,
+};

@@ -6,6 +6,8 @@
 #include "lib/config/cluster.h"
 #include "metrics.h"
 #include "lib/util/stream_server.h"
+#include "pbftd/config/options.h"
+#include "pbftd/loop/task.h"
 
 #define REQUEST_MAX	16384
 #define TEXT		"text/plain; version=0.0.4; charset=utf-8"
@@ -64,42 +66,38 @@ static size_t request(struct pbft_server *s, struct pbft_connection *c)
 	return c->in_len;
 }
 
-int pbft_metrics_open(struct pbft_metrics **out, const struct sockaddr_storage *at,
-		      struct pbft_backend *b, char *err, size_t errlen)
+static int begin(struct pbft_task *t)
 {
-	struct pbft_metrics *m = calloc(1, sizeof(*m));
+	const struct sockaddr_storage *at = &t->d->o->metrics;
 	char where[PBFT_ENDPOINT_TEXT_LEN];
-	int rc = -ENOMEM;
+	struct pbft_metrics *m = t->state;
+	int rc;
 
-	if (m) {
-		m->backend = b;
-		m->server.request = request;
-		m->server.request_max = REQUEST_MAX;
-		rc = pbft_server_listen(&m->server, at);
-	}
-	if (!rc) {
-		*out = m;
-		return 0;
-	}
+	if (!t->d->backend || !at->ss_family)
+		return PBFT_TASK_UNUSED;
+	m->backend = t->d->backend;
+	m->server.request = request;
+	m->server.request_max = REQUEST_MAX;
+	rc = pbft_server_listen(&m->server, at);
+	t->fd = m->server.fd;
 	pbft_endpoint_to_text(where, at);
-	snprintf(err, errlen, "--metrics: cannot listen on %s: %s", where, strerror(-rc));
-	free(m);
+	if (rc)
+		snprintf(t->d->err, sizeof(t->d->err), "--metrics: cannot listen on %s: %s", where,
+			 strerror(-rc));
 	return rc;
 }
 
-int pbft_metrics_fd(const struct pbft_metrics *m)
+static bool serve(struct pbft_task *t)
 {
-	return m ? m->server.fd : -1;
+	pbft_server_poll(&((struct pbft_metrics *)t->state)->server);
+	return false;
 }
 
-void pbft_metrics_poll(struct pbft_metrics *m)
+static void close_server(struct pbft_task *t)
 {
-	pbft_server_poll(&m->server);
+	pbft_server_close(&((struct pbft_metrics *)t->state)->server);
 }
 
-void pbft_metrics_close(struct pbft_metrics *m)
-{
-	if (m)
-		pbft_server_close(&m->server);
-	free(m);
-}
+const struct pbft_task_ops pbft_metrics_task = {
+	.size = sizeof(struct pbft_metrics), .begin = begin, .serve = serve, .end = close_server,
+};

@@ -6,7 +6,7 @@
 
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
-#include "reclaim.h"
+#include "pbftd/loop/task.h"
 #include "store/files/reclaim.h"
 
 #define CHECK_INTERVAL	NSEC_PER_SEC
@@ -25,33 +25,37 @@ static void report_failure(const char *path, char *why)
 	why[0] = 0;
 }
 
-int pbft_reclaim_tick(struct pbft_reclaim *r, struct pbft_store *st, u64 now)
+/* Check for a request of pbftctl compact, or run one step of it. */
+static int run(struct pbft_task *t, u64 now)
 {
+	u64 *next = t->state;	/* the LMDB page number at which the next step begins */
+	struct pbft_store *st = t->d->store;
 	char path[PATH_MAX];
 	int ret;
 
-	if (now < r->due)
-		return 0;
-	r->due = st ? now + CHECK_INTERVAL : U64_MAX;
 	if (!st)
 		return 0;
 	snprintf(path, sizeof(path), "%s/" PBFT_RECLAIM_FILE, st->opts.dir);
 	if (access(path, F_OK)) {
-		r->next = 0;
+		*next = 0;
 		return 0;
 	}
-	ret = pbft_store_reclaim(st, &r->next, STEP);
+	ret = pbft_store_reclaim(st, next, STEP);
 	if (ret > 0) {
-		r->due = now_ns() + PAUSE;
+		t->due = now_ns() + PAUSE;
 		return 0;
 	}
 	if (ret && ret != -EOPNOTSUPP)
-		return ret;
+		return pbft_daemon_error(t->d, ret, st->err);
 	if (ret)
 		report_failure(path, st->err);
 	else
 		pbft_log(LOG_INFO, "the database's free pages were returned to the file system");
-	r->next = 0;
+	*next = 0;
 	unlink(path);
 	return 0;
 }
+
+const struct pbft_task_ops pbft_reclaim_task = {
+	.size = sizeof(u64), .period = CHECK_INTERVAL, .run = run,
+};

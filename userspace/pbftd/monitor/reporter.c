@@ -1,11 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0
+/*
+ * Exchanges health reports (lib/health/daemon_report.h) between the daemons. A voter's daemon sends
+ * its report through its replica, which authenticates it. A standby runs no replica, so it signs
+ * its report and serves it by TCP.
+ *
+ * Normally reports are exchanged rarely, only to log problems. While pbftctl doctor is connected to
+ * any daemon, all voters also measure the packet loss from each peer and test their TCP
+ * connections.
+ */
 #include <unistd.h>
 
+#include "activity.h"
 #include "core/base/frag.h"
+#include "lib/certificate/fetch.h"
 #include "lib/log/log.h"
 #include "lib/util/hex.h"
-#include "pbftd/transfer/fetch.h"
-#include "reporter.h"
+#include "self_check.h"
 
 /* How long packet loss is still measured after the last connection from pbftctl doctor. */
 #define ACTIVE		(1500 * NSEC_PER_MSEC)
@@ -35,9 +45,42 @@ _Static_assert(sizeof(struct pbft_peer_data) + sizeof(struct message) + PBFT_MAC
 		       PBFT_MTU_MIN,
 	       "a report must fit into one datagram");
 
+struct pbft_reporter {
+	struct pbft_task *task;
+	struct pbft_self_check *check;
+	struct pbft_backend *backend;	/* NULL on a standby */
+	struct pbft_daemon_health reports;	/* the members' last reports */
+	u64 began;
+	u64 received_at[PBFT_N_MAX], answered_at[PBFT_N_MAX];
+	/* Until this time we assume that pbftctl doctor is still querying this daemon. */
+	u64 asking_until;
+	/*
+	 * Measure packet loss until this time. It is measured only while pbftctl doctor is querying
+	 * this or another daemon.
+	 */
+	u64 measuring_until;
+	u64 ask_at, probe_at, connect_at;
+	u32 probes;		/* sequence number of our last packet loss probe */
+	struct pbft_probes {
+		u32 first, last, count;
+	} from[PBFT_N_MAX];
+	u64 owed;		/* peers that wait for our report */
+	struct pbft_cert_fetch tcp;
+	u64 connecting_since;	/* when the running TCP check of the peers began, or 0 */
+	u64 no_tcp;		/* peers that the last TCP check did not reach */
+	/* A TCP check has finished since pbftctl doctor connected, so @no_tcp is valid. */
+	bool tcp_checked;
+	u64 tcp_suspect, tcp_logged;
+	/*
+	 * @split_seq is the last checkpoint at which we saw that no quorum agrees on the state
+	 * digest. @split_logged is the last checkpoint whose disagreement we have logged.
+	 */
+	u64 split_seq, split_logged;
+};
+
 static struct pbft_node_config *config_of(const struct pbft_reporter *r)
 {
-	return &r->check.manager->config;
+	return r->task->d->config;
 }
 
 static u64 peers_of(const struct pbft_reporter *r)
@@ -63,7 +106,7 @@ static void measure(struct pbft_reporter *r, u64 now)
 		memset(r->from, 0, sizeof(r->from));
 		r->tcp_checked = false;
 		r->connect_at = now;
-		r->due = now;
+		r->task->due = now;
 	}
 	r->measuring_until = now + ACTIVE;
 }
@@ -109,7 +152,7 @@ static void receive_standby_report(struct pbft_reporter *r, const struct pbft_ce
 	}
 	free(all);
 	for_each_replica(id, signers & ~pbft_all_voters(&r->backend->voters)) {
-		struct pbft_daemon_report *old = &r->reports->of[id].report, report;
+		struct pbft_daemon_report *old = &r->reports.of[id].report, report;
 
 		/*
 		 * A standby's TCP listener is a separate thread, which keeps serving the last
@@ -183,7 +226,7 @@ static void check_tcp(struct pbft_reporter *r, u64 now, u64 interval)
 		if (now >= r->measuring_until)
 			log_tcp(r, now);
 	}
-	r->due = min(r->due, r->connecting_since ? now + PROBE_EVERY : r->connect_at);
+	r->task->due = min(r->task->due, r->connecting_since ? now + PROBE_EVERY : r->connect_at);
 }
 
 /*
@@ -198,12 +241,12 @@ static void publish(struct pbft_reporter *r, u64 now)
 	struct pbft_daemon_report report = { 0 };
 	struct pbft_cert *s;
 
-	r->due = now + PUBLISH_EVERY;
+	r->task->due = now + PUBLISH_EVERY;
 	if (!p->self) {
-		pbft_activity_renew(r->activity, &report);
+		pbft_activity_renew(r->task->d->activity, &report);
 		return;
 	}
-	pbft_self_check(&r->check, &report, r->began, now);
+	pbft_self_check(r->check, &report, r->began, now);
 	memset(report.state, 0, sizeof(report.state));
 	memset(report.loss, PBFT_LOSS_UNKNOWN, sizeof(report.loss));
 	/*
@@ -213,9 +256,9 @@ static void publish(struct pbft_reporter *r, u64 now)
 	if (now - r->began > PBFT_OVERDUE) {
 		report.flags |= cpu_to_le32(PBFT_DF_TCP_CHECKED);
 		report.no_tcp = cpu_to_le64(pbft_all_voters(PBFT_VOTERS(&p->cluster->cfg)) &
-					    ~r->check.manager->epoch_cert.ask.reached);
+					    ~r->check->manager->epoch_cert.ask.reached);
 	}
-	pbft_activity_renew(r->activity, &report);
+	pbft_activity_renew(r->task->d->activity, &report);
 	pbft_to_hex(text, &report, sizeof(report));
 	s = pbft_cert_new(pbft_cert_id(p->cluster, PBFT_STANDBY_REPORT), NULL, &none, text);
 	if (s && !pbft_cert_sign(s, p->self->id, p->key))
@@ -227,7 +270,7 @@ static void publish(struct pbft_reporter *r, u64 now)
 
 static void own_report(struct pbft_reporter *r, struct pbft_daemon_report *report, u64 now)
 {
-	pbft_self_check(&r->check, report, 0, now);
+	pbft_self_check(r->check, report, 0, now);
 	for (u32 id = 0; id < PBFT_N_MAX; id++)
 		report->loss[id] = loss_of(&r->from[id]);
 	if (r->tcp_checked) {
@@ -266,11 +309,11 @@ static bool receive(void *arg, u32 peer, const void *data, u32 len)
 	 */
 	if (h->level == ASK || h->level == ASK_AND_MEASURE) {
 		r->owed |= BIT_ULL(peer);
-		r->due = now;
+		r->task->due = now;
 	} else if (h->level == PROBE) {
 		count_probe(&r->from[peer], le32_to_cpu(h->index));
 	} else if (h->level == ANSWER && len >= sizeof(struct message)) {
-		memcpy(&r->reports->of[peer].report, h->data, sizeof(struct pbft_daemon_report));
+		memcpy(&r->reports.of[peer].report, h->data, sizeof(struct pbft_daemon_report));
 		r->received_at[peer] = now;
 	}
 	return true;
@@ -288,10 +331,10 @@ static void log_split(struct pbft_reporter *r, u64 now, u64 interval)
 	u64 fresh = BIT_ULL(self);
 	char text[600];
 
-	own_report(r, &r->reports->of[self].report, now);
+	own_report(r, &r->reports.of[self].report, now);
 	for_each_replica(id, peers_of(r))
 		fresh |= (u64)(now - r->received_at[id] < 2 * interval) << id;
-	if (!pbft_states_differ(r->reports, fresh, &states) || states.seq == r->split_logged ||
+	if (!pbft_states_differ(&r->reports, fresh, &states) || states.seq == r->split_logged ||
 	    pbft_is_quorum(&r->backend->voters, states.group[0]))
 		return;
 	if (states.seq == r->split_seq) {
@@ -303,15 +346,14 @@ static void log_split(struct pbft_reporter *r, u64 now, u64 interval)
 	r->split_seq = states.seq;
 }
 
-void pbft_reporter_tick(struct pbft_reporter *r, u64 now)
+static int run(struct pbft_task *t, u64 now)
 {
+	struct pbft_reporter *r = t->state;
 	u64 idle_interval, n;
 
-	if (now < r->due)
-		return;
 	if (!r->backend) {
 		publish(r, now);
-		return;
+		return 0;
 	}
 	n = r->backend->voters.n;
 	idle_interval = pbft_health_interval(n) * PBFT_HEALTH_IDLE_FACTOR / 2;
@@ -325,16 +367,17 @@ void pbft_reporter_tick(struct pbft_reporter *r, u64 now)
 		send_all(r, asked ? ASK_AND_MEASURE : ASK, 0);
 		r->ask_at = now + (asked ? ASK_EVERY : idle_interval);
 	}
-	r->due = r->ask_at;
+	t->due = r->ask_at;
 	if (now < r->measuring_until) {
 		if (now >= r->probe_at) {
 			send_all(r, PROBE, ++r->probes);
 			r->probe_at = now + PROBE_EVERY * max_t(u64, n * n / 16, 1);
 		}
-		r->due = min(r->due, r->probe_at);
+		t->due = min(t->due, r->probe_at);
 	}
 	if (needs_tcp(r))
 		check_tcp(r, now, now < r->measuring_until ? PUBLISH_EVERY : idle_interval);
+	return 0;
 }
 
 /* ---- pbftctl doctor --------------------------------------------------------------------- */
@@ -342,7 +385,7 @@ void pbft_reporter_tick(struct pbft_reporter *r, u64 now)
 static void send_reports(struct pbft_reporter *r, int fd, u64 now)
 {
 	const struct pbft_cluster *c = config_of(r)->cluster;
-	struct pbft_daemon_health *s = r->reports;
+	struct pbft_daemon_health *s = &r->reports;
 	const u32 self = r->backend->self;
 
 	own_report(r, &s->of[self].report, now);
@@ -363,73 +406,78 @@ static void send_reports(struct pbft_reporter *r, int fd, u64 now)
  * Answer only root and the daemon's own user, because the reports include log lines, which may
  * contain data from the replicated state.
  */
-void pbft_reporter_serve(struct pbft_reporter *r)
+static bool serve(struct pbft_task *t)
 {
-	const int fd = accept4(r->fd, NULL, NULL, SOCK_CLOEXEC);
+	struct pbft_reporter *r = t->state;
+	const int fd = accept4(t->fd, NULL, NULL, SOCK_CLOEXEC);
 	const u64 now = now_ns();
 	struct ucred peer;
 	socklen_t len = sizeof(peer);
 
 	if (fd < 0)
-		return;
+		return false;
 	if (!getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) &&
 	    (!peer.uid || peer.uid == geteuid())) {
 		if (now >= r->asking_until) {
 			r->ask_at = now;
-			r->due = now;
+			t->due = now;
 		}
 		r->asking_until = now + ACTIVE;
 		measure(r, now);
 		send_reports(r, fd, now);
 	}
 	close(fd);
+	return false;
 }
 
-static void open_socket(struct pbft_reporter *r)
+static void open_socket(struct pbft_task *t, struct pbft_backend *b)
 {
-	struct pbft_nl_instance *in = r->backend->ops->instance(r->backend);
+	struct pbft_nl_instance *in = b->ops->instance(b);
 	struct sockaddr_un addr;
 
-	r->fd = in ? socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) : -1;
-	if (r->fd >= 0 && (bind(r->fd, (void *)&addr,
-				pbft_daemon_socket(&addr, &in->cluster, r->backend->self)) ||
-			   listen(r->fd, SOMAXCONN))) {
+	t->fd = in ? socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) : -1;
+	if (t->fd >= 0 && (bind(t->fd, (void *)&addr,
+				pbft_daemon_socket(&addr, &in->cluster, b->self)) ||
+			   listen(t->fd, SOMAXCONN))) {
 		pbft_log(LOG_NOTICE, "cannot listen on the socket @%s, so \"pbftctl doctor\" on this machine cannot query the daemon: %s",
 			 addr.sun_path + 1, strerror(errno));
-		close(r->fd);
-		r->fd = -1;
+		close(t->fd);
+		t->fd = -1;
 	}
 	pbft_nl_instance_free(in);
 }
 
-void pbft_reporter_begin(struct pbft_reporter *r, struct pbft_store *st, struct pbft_backend *b,
-			 struct pbft_activity_file *activity)
+static int begin(struct pbft_task *t)
 {
-	pbft_reporter_end(r);
-	r->activity = activity;
-	r->check.store = st;
-	r->reports = calloc(1, sizeof(*r->reports));
-	if (!r->reports)
-		return;
+	struct pbft_backend *b = t->d->backend;
+	struct pbft_reporter *r = t->state;
+
+	r->task = t;
+	r->check = t->d->check;
+	r->check->store = t->d->store;
 	r->backend = b;
 	r->began = now_ns();
-	r->due = 0;
 	if (!b)
-		return;
+		return 0;
 	r->ask_at = r->began + PBFT_OVERDUE;
 	r->connect_at = r->ask_at;
 	b->peer_recv = receive;
 	b->peer_recv_arg = r;
-	open_socket(r);
+	open_socket(t, b);
+	return 0;
 }
 
-void pbft_reporter_end(struct pbft_reporter *r)
+static void end(struct pbft_task *t)
 {
-	if (r->reports && r->fd >= 0)
-		close(r->fd);
+	struct pbft_reporter *r = t->state;
+
+	if (t->fd >= 0)
+		close(t->fd);
 	if (r->backend)
 		r->backend->peer_recv = NULL;
 	pbft_cert_fetch_end(&r->tcp);
-	free(r->reports);
-	*r = (struct pbft_reporter){ .check = r->check, .fd = -1, .due = U64_MAX };
 }
+
+const struct pbft_task_ops pbft_reporter_task = {
+	.size = sizeof(struct pbft_reporter), .begin = begin, .run = run, .serve = serve, .end = end,
+};

@@ -9,6 +9,7 @@
 #include "lib/util/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/log/log.h"
+#include "pbftd/loop/task.h"
 #include "sd_notify.h"
 
 /* Keep-alives to send per watchdog timeout; more than one, because some may be lost. */
@@ -55,24 +56,28 @@ void pbft_notify(const char *what)
 		send_state(what, MSG_DONTWAIT);
 }
 
-/* ---- the watchdog ------------------------------------------------------------- */
+/* ---- the watchdog: the service manager kills a daemon that sends no keep-alives ---- */
 
-void pbft_watchdog_begin(struct pbft_watchdog *w)
+static int begin_watchdog(struct pbft_task *t)
 {
 	const char *time = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
-	u64 v;
+	u64 *interval = t->state, v;
 
 	/* Ignore a watchdog that is meant for another process, such as our parent. */
 	if (pid && (!pbft_number_from_text(&v, pid, U32_MAX) || v != (u64)getpid()))
-		return;
+		return PBFT_TASK_UNUSED;
 	if (time && pbft_number_from_text(&v, time, U64_MAX / 1000))
-		w->interval = v * 1000 / KEEPALIVES;
+		*interval = v * 1000 / KEEPALIVES;
+	return *interval ? 0 : PBFT_TASK_UNUSED;
 }
 
-void pbft_watchdog_tick(struct pbft_watchdog *w, u64 now)
+static int keep_alive(struct pbft_task *t, u64 now)
 {
-	if (!w->interval || now < w->at)
-		return;
-	w->at = now + w->interval;
+	t->due = now + *(u64 *)t->state;
 	pbft_notify("WATCHDOG=1");
+	return 0;
 }
+
+const struct pbft_task_ops pbft_watchdog_task = {
+	.size = sizeof(u64), .begin = begin_watchdog, .run = keep_alive,
+};

@@ -94,16 +94,14 @@ void pbft_self_check_exit(const struct pbft_self_check *c, const char *error)
 }
 
 void pbft_self_check_begin(struct pbft_self_check *c, const struct options *o,
-			   struct pbft_manager *manager, const struct pbft_file_watch *files)
+			   struct pbft_manager *manager)
 {
 	char path[PATH_MAX];
 	struct stat sb;
 	size_t len;
 	u8 *text;
 
-	*c = (struct pbft_self_check){
-		.o = o, .manager = manager, .files = files, .started = now_ns(),
-	};
+	*c = (struct pbft_self_check){ .o = o, .manager = manager, .started = now_ns() };
 	read_program(&c->program[0], o->exec.service);
 	read_program(&c->program[1], o->next_exec.service);
 	if (!o->db || stat(exit_path(c, path), &sb) ||
@@ -206,7 +204,7 @@ static u32 check_files(struct pbft_self_check *c)
 	const struct options *o = c->o;
 	u32 flags = check_cluster_file(c) | check_key_file(c);
 
-	if (c->files->database.reported_at || c->files->journal.reported_at)
+	if (c->files_gone)
 		flags |= PBFT_DF_FILES_GONE;
 	else if (o->db && access(o->db, W_OK))
 		flags |= PBFT_DF_READ_ONLY;

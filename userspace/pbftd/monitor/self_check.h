@@ -5,7 +5,6 @@
 
 #include "lib/health/daemon_report.h"
 #include "pbftd/membership/manager.h"
-#include "file_watch.h"
 
 /* The program file of an external service, as it was when the daemon started. */
 struct pbft_program {
@@ -18,7 +17,7 @@ struct pbft_program {
 struct pbft_self_check {
 	const struct options *o;
 	struct pbft_manager *manager;
-	const struct pbft_file_watch *files;
+	bool files_gone;	/* set by file_watch.c */
 	struct pbft_store *store;	/* set by the caller; NULL: the null service */
 	u64 started;
 	struct pbft_program program[2];	/* programs of --service and --next-service */
@@ -31,7 +30,7 @@ struct pbft_self_check {
 };
 
 void pbft_self_check_begin(struct pbft_self_check *c, const struct options *o,
-			   struct pbft_manager *manager, const struct pbft_file_watch *files);
+			   struct pbft_manager *manager);
 /* Fill in our health report @r, except for network measurements. Omit log lines before @since. */
 void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u64 since, u64 now);
 /*

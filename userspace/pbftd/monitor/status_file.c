@@ -7,8 +7,19 @@
 #include <json-c/json.h>
 #include <stdio.h>
 #include <unistd.h>
-#include "status_file.h"
 #include "lib/status/json.h"
+#include "lib/log/log.h"
+#include "pbftd/app/app.h"
+#include "pbftd/config/options.h"
+#include "pbftd/loop/task.h"
+
+#define STATUS_INTERVAL	(250 * NSEC_PER_MSEC)
+#define STATUS_MIN	(50 * NSEC_PER_MSEC)	/* least time between two writes */
+
+struct last_write {
+	u64 at;
+	int rc;
+};
 
 static struct json_object *xfer_json(const struct pbft_xfer_stats *s)
 {
@@ -51,8 +62,7 @@ static struct json_object *file_json(struct pbft_backend *b, const struct pbft_a
 	return o;
 }
 
-int pbft_status_write(const char *path, struct pbft_backend *b,
-		      const struct pbft_app *app)
+static int pbft_status_write(const char *path, struct pbft_backend *b, const struct pbft_app *app)
 {
 	struct json_object *o = file_json(b, app);
 	char tmp[4096];
@@ -83,3 +93,31 @@ int pbft_status_write(const char *path, struct pbft_backend *b,
 	json_object_put(o);
 	return rc;
 }
+
+static int begin(struct pbft_task *t)
+{
+	return t->d->o->status ? 0 : PBFT_TASK_UNUSED;
+}
+
+static int run(struct pbft_task *t, u64 now)
+{
+	struct last_write *last = t->state;
+	struct daemon *d = t->d;
+	int rc;
+
+	t->due = last->at + (d->backend->changed ? STATUS_MIN : STATUS_INTERVAL);
+	if (now < t->due)
+		return 0;
+	d->backend->changed = false;
+	rc = pbft_status_write(d->o->status, d->backend, d->app);
+	/* Log each error only once, so that the log does not fill a disk that is nearly full. */
+	if (rc && rc != last->rc)
+		pbft_log(LOG_WARNING, "%s: cannot write the status: %s", d->o->status, strerror(-rc));
+	*last = (struct last_write){ now, rc };
+	t->due = now + STATUS_INTERVAL;
+	return 0;
+}
+
+const struct pbft_task_ops pbft_status_task = {
+	.size = sizeof(struct last_write), .eager = true, .begin = begin, .run = run,
+};

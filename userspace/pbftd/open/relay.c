@@ -1,13 +1,51 @@
 // SPDX-License-Identifier: GPL-2.0
+/*
+ * The relay submits requests to the cluster on behalf of open (unregistered) clients. Each voter
+ * runs one, which takes the requests from the queue of that voter's TCP listener. The relay does
+ * not share the daemon's client for membership operations, so those never wait behind open clients.
+ */
 #include <sys/eventfd.h>
 
-#include "relay.h"
+#include "frontend.h"
+#include "pbftd/app/app.h"
+#include "pbftd/config/node_config.h"
+#include "pbftd/loop/task.h"
 
 #define WINDOW	16			/* max. operations in flight */
 #define GAP	(4 * NSEC_PER_MSEC)	/* rate limit: average time between our submissions */
 /* Retry after this long if the listener thread holds the frontend's lock. */
 #define LOCKED	NSEC_PER_MSEC
 #define TICK	NSEC_PER_SEC
+
+struct pbft_relay_client {
+	struct pbft_task *task;
+	struct pbft_node_config *config;
+	struct pbft_store *st;
+	/* Limits the time that this daemon spends on executing open clients' operations. */
+	const struct pbft_time_budget *share;
+	struct pbft_self_client client;
+	u32 id;
+	u32 window;		/* current limit on operations in flight */
+	/* The value of st->head.seq when the task last ran, to detect new batches. */
+	u64 seq;
+	u64 first_seq;		/* the last executed batch when the task began */
+	/*
+	 * How many requests of open (unregistered) clients we have submitted against this voter's
+	 * quota, including those in flight.
+	 */
+	u64 sent;
+	/*
+	 * Each voter may submit only a quota of open clients' requests, until the voters vote to
+	 * refill all quotas. Refills are numbered; this is the first that we have not voted for.
+	 */
+	u64 refill_voted;
+	/*
+	 * When we last submitted an open client's request, or a vote to refill the voters' quotas
+	 * of such requests.
+	 */
+	u64 submitted_at;
+	u64 paced;		/* earliest time at which the rate limit lets us submit */
+};
 
 /* Ignore the result, because open clients fetch their results from each voter themselves. */
 static void answered(void *arg, int err, u8 status, const void *result, u32 len)
@@ -44,7 +82,7 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 	if (pbft_client_outstanding(r->client.session) >= window)
 		return false;
 	if (now < at)
-		r->due = min(r->due, at);
+		r->task->due = min(r->task->due, at);
 	return now >= at;
 }
 
@@ -137,11 +175,9 @@ static int service_frontend(struct pbft_relay_client *r, struct pbft_frontend_st
 	const int err = min(tentative, 0) ?: pbft_store_open_table(r->st, &b) ?:
 			pbft_store_relay_quotas(r->st, &a);
 
-	if (err) {
-		snprintf(r->config->err, sizeof(r->config->err), "%s", r->st->err);
-		return err;
-	}
-	r->due = now + TICK;
+	if (err)
+		return pbft_daemon_error(r->task->d, err, r->st->err);
+	r->task->due = now + TICK;
 	if (!relay_enabled(r, h, &b))
 		return 0;
 	pbft_open_relay_quotas_in(&a, h->epoch);
@@ -153,54 +189,61 @@ static int service_frontend(struct pbft_relay_client *r, struct pbft_frontend_st
 	return 0;
 }
 
-int pbft_relay_tick(struct pbft_relay_client *r, u64 now)
+static int run(struct pbft_task *t, u64 now)
 {
+	struct pbft_frontend *frontend = t->d->frontend;
+	struct pbft_relay_client *r = t->state;
 	eventfd_t rings;
 	int rc = 0;
 
-	if (!r->frontend || (now < r->due && r->seq == r->st->head.seq))
+	if (now < t->due && r->seq == r->st->head.seq)
 		return 0;
 	r->seq = r->st->head.seq;
-	if (now >= r->due || r->client.failed) {
-		eventfd_read(r->frontend->state->doorbell, &rings);
+	if (now >= t->due || r->client.failed) {
+		eventfd_read(t->fd, &rings);
 		if (pbft_self_client_poll(&r->client)) {
 			r->sent = 0;
 			r->refill_voted = 0;
 		}
 	}
-	r->due = now + LOCKED;
-	if (!pthread_mutex_trylock(&r->frontend->lock)) {
-		rc = service_frontend(r, r->frontend->state, now);
-		pthread_mutex_unlock(&r->frontend->lock);
+	t->due = now + LOCKED;
+	if (!pthread_mutex_trylock(&frontend->lock)) {
+		rc = service_frontend(r, frontend->state, now);
+		pthread_mutex_unlock(&frontend->lock);
 	}
-	r->due = min(r->due, pbft_client_deadline(r->client.session));
+	t->due = min(t->due, pbft_client_deadline(r->client.session));
 	return rc;
 }
 
-int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend,
-		     struct pbft_node_config *p, struct pbft_store *st,
-		     const struct pbft_time_budget *share)
+static int begin(struct pbft_task *t)
 {
-	int rc = pbft_frontend_open(frontend, p->cluster, p->self->id, p->key);
+	struct pbft_relay_client *r = t->state;
+	struct daemon *d = t->d;
+	struct pbft_node_config *p = d->config;
+	int rc;
 
+	if (!d->frontend)
+		return PBFT_TASK_UNUSED;
+	rc = pbft_frontend_open(d->frontend, p->cluster, p->self->id, p->key);
 	if (rc) {
-		snprintf(p->err, sizeof(p->err), "cannot serve open clients: %s", strerror(-rc));
+		snprintf(d->err, sizeof(d->err), "cannot serve open clients: %s", strerror(-rc));
 		return rc;
 	}
-	r->id = pbft_cluster_relay(p->cluster, p->self->id);
-	r->config = p;
-	r->st = st;
-	r->first_seq = st->head.seq;
-	r->share = share;
-	r->window = 1;
-	r->frontend = frontend;
+	*r = (struct pbft_relay_client){
+		.task = t, .config = p, .st = d->store, .share = pbft_app_open_share(d->app),
+		.id = pbft_cluster_relay(p->cluster, p->self->id), .window = 1,
+		.first_seq = d->store->head.seq,
+	};
+	t->client = &r->client;
+	t->fd = d->frontend->state->doorbell;
 	return 0;
 }
 
-void pbft_relay_end(struct pbft_relay_client *r)
+static void end(struct pbft_task *t)
 {
-	pbft_self_client_close(&r->client);
-	if (r->frontend)
-		pbft_frontend_close(r->frontend);
-	memset(r, 0, sizeof(*r));
+	pbft_frontend_close(t->d->frontend);
 }
+
+const struct pbft_task_ops pbft_relay_task = {
+	.size = sizeof(struct pbft_relay_client), .eager = true, .begin = begin, .run = run, .end = end,
+};

@@ -1,16 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Logs the store's size limit, and warns when the store or its disk fills up. */
+/* Logs and reports the store's size and limit, and warns when the store or its disk fills up. */
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
+#include "pbftd/loop/task.h"
 #include "store/service_ops.h"
-#include "usage_log.h"
 
 #define DISK_INTERVAL	(10 * NSEC_PER_SEC)
 #define FULL_FOR	(600 * NSEC_PER_SEC)	/* how long a refused write is remembered */
 #define DISK_WARN_MAX	(1ull << 30)	/* never warn while this much disk space is free */
+
+/* Records what has been logged, so that each message appears only once. */
+struct pbft_usage_log {
+	u64 limit;		/* the size limit that was last logged, in bytes */
+	u32 percent;		/* the share of the limit that the last warning was about */
+	bool disk_full;		/* a nearly full disk has been logged */
+	u64 check_disk_at;
+	u64 refused_at, refused_room;	/* the last refused write, and the bytes that were free */
+};
 
 static void log_limit(struct pbft_usage_log *u, const struct pbft_store *st)
 {
@@ -80,14 +89,48 @@ static void check_disk(struct pbft_usage_log *u, const struct pbft_store *st)
 	}
 }
 
-void pbft_usage_log_tick(struct pbft_usage_log *u, struct pbft_store *st,
-			 struct pbft_backend *b, u64 now)
+/*
+ * Report the store's size and the free disk space to the backend. The report also serves as a
+ * heartbeat, which shows that this daemon is not stuck.
+ */
+static void report_usage(const struct pbft_store *st, struct pbft_backend *b)
 {
-	log_limit(u, st);
-	b->store_full = is_full(u, st, now);
-	check_usage(u, st, b);
-	if (now >= u->check_disk_at) {
+	struct pbft_nl_usage usage = { 0 };
+	struct statvfs fs;
+
+	if (st && !statvfs(st->opts.dir, &fs)) {
+		usage.state_bytes = st->used;
+		usage.state_limit = st->limit;
+		/* A file system that reports no size imposes no limit, so report ample space. */
+		usage.disk_free = fs.f_blocks ? (u64)fs.f_bavail * fs.f_frsize :
+						max_t(u64, usage.state_limit, 1u << 30);
+	}
+	b->ops->usage(b, st ? st->head.seq : 0, &usage);
+}
+
+static int run(struct pbft_task *t, u64 now)
+{
+	struct pbft_backend *b = t->d->backend;
+	struct pbft_store *st = t->d->store;
+	struct pbft_usage_log *u = t->state;
+
+	if (st) {
+		log_limit(u, st);
+		b->store_full = is_full(u, st, now);
+		check_usage(u, st, b);
+	}
+	if (st && now >= u->check_disk_at) {
 		check_disk(u, st);
 		u->check_disk_at = now + DISK_INTERVAL;
 	}
+	if (now < t->due)
+		return 0;
+	t->due = b->ops->usage ? now + PBFT_USAGE_INTERVAL : U64_MAX;
+	if (b->ops->usage)
+		report_usage(st, b);
+	return 0;
 }
+
+const struct pbft_task_ops pbft_usage_task = {
+	.size = sizeof(struct pbft_usage_log), .eager = true, .run = run,
+};

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The daemon's tasks (loop/task.h), in the order in which they begin, run and are served. */
+#include "daemon.h"
+
+/* TASK(name, scope) stands for the struct pbft_task_ops that is called pbft_<name>_task. */
+#define TASKS(TASK) \
+	TASK(relay, BOUND) \
+	TASK(manager, MEMBER) \
+	TASK(voter, BOUND) \
+	TASK(reclaim, VOTER) \
+	TASK(usage, VOTER) \
+	TASK(status, VOTER) \
+	TASK(addresses, VOTER) \
+	TASK(file_watch, VOTER) \
+	TASK(reload, MEMBER) \
+	TASK(reporter, MEMBER) \
+	TASK(metrics, MEMBER) \
+	TASK(watchdog, PROCESS) \
+	TASK(stop, PROCESS) \
+	TASK(control, MEMBER)
+
+#define DECLARE(name, ...)	extern const struct pbft_task_ops pbft_##name##_task;
+#define ROW(name, when, ...) \
+	{ .ops = &pbft_##name##_task, .scope = PBFT_SCOPE_##when, .due = U64_MAX, .fd = -1, __VA_ARGS__ },
+
+TASKS(DECLARE)
+
+static struct pbft_task tasks[] = { TASKS(ROW) };
+
+_Static_assert(ARRAY_SIZE(tasks) <= PBFT_TASKS_MAX, "too many tasks");
+
+int pbft_daemon_begin(struct daemon *d)
+{
+	d->tasks = tasks;
+	d->n_tasks = ARRAY_SIZE(tasks);
+	return pbft_tasks_begin(d, PBFT_SCOPE_PROCESS);
+}
