@@ -89,7 +89,7 @@ static void net_send(void *arg, u32 to, const void *data, u32 len)
 	if (to > 3)
 		return;
 	asked[to] += !p->id;
-	waits += pbft_xfer_is(data, len, PBFT_XFER_WAIT);
+	waits += pbft_xfer_type(data, len) == PBFT_XFER_WAIT;
 	if (peer_fault[p->id] & SILENT || percent() < loss)
 		return;
 	enqueue(p->id, to, data, len);

@@ -211,6 +211,7 @@ static int open_backend(struct daemon *d, struct pbft_node_config *p)
 		     pbft_backend_kernel(&d->backend, o->instance, d->err, sizeof(d->err));
 	if (rc)
 		return rc;
+	d->backend->daemon = d;
 	d->backend->tentative = o->tentative && !d->no_tentative;
 	d->backend->why_no_client = p->cluster ? pbft_cluster_check_limit_clients(p->cluster) :
 				    "it was started without --cluster and --key";

@@ -2,7 +2,10 @@
 /* The daemon's tasks (loop/task.h), in the order in which they begin, run and are served. */
 #include "daemon.h"
 
-/* TASK(name, scope) stands for the struct pbft_task_ops that is called pbft_<name>_task. */
+/*
+ * TASK(name, scope) stands for the struct pbft_task_ops that is called pbft_<name>_task. A type of
+ * datagram is at least PBFT_XFER_TASKS, and is never changed or reused.
+ */
 #define TASKS(TASK) \
 	TASK(relay, BOUND) \
 	TASK(manager, MEMBER) \
@@ -13,7 +16,7 @@
 	TASK(addresses, VOTER) \
 	TASK(file_watch, VOTER) \
 	TASK(reload, MEMBER) \
-	TASK(reporter, MEMBER) \
+	TASK(reporter, MEMBER, .datagram = 17) \
 	TASK(metrics, MEMBER) \
 	TASK(watchdog, PROCESS) \
 	TASK(stop, PROCESS) \

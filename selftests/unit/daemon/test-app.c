@@ -11,6 +11,7 @@
 #include "lib/ops/kv.h"
 #include "pbftd/app/app.h"
 #include "pbftd/app/checkpoint_delay.h"
+#include "pbftd/app/limit_announce.h"
 #include "../tap.h"
 
 /* What the application last reported to the mock backend, and how many batches it has answered. */
@@ -104,7 +105,7 @@ static const struct pbft_backend_ops ops = {
 	.peer_send = peer_send,
 };
 
-static struct pbft_backend backend = { .ops = &ops };
+static struct pbft_backend backend = { .ops = &ops, .voters = { .n = 4, .total = 4, .faults = 1 } };
 
 /* ---- calls from the backend into the application ----------------------------------- */
 
@@ -301,16 +302,16 @@ static void test_wait_limits(void)
 	struct pbft_delay w = { 0 };
 
 	seen.checkpointed = 0;
-	pbft_delay_recv(&w, &b, 1000, &for_ever, sizeof(for_ever));
+	pbft_delay_recv(&w, &b, 1000, &for_ever);
 	ok(pbft_delay_deadline(&w) == 1100,
 	   "checkpoints are delayed for a peer by at most a third of Timeout");
 	ok(!pbft_delay_checkpointed(&w, &b, 8, &root) && !seen.checkpointed &&
 		   !pbft_delay_end(&w, &b) && seen.checkpointed == 8,
 	   "a delayed checkpoint is reported when the delay ends");
-	pbft_delay_recv(&w, &b, 2499, &for_ever, sizeof(for_ever));
+	pbft_delay_recv(&w, &b, 2499, &for_ever);
 	ok(pbft_delay_deadline(&w) == U64_MAX,
 	   "a replica of four delays checkpoints for at most a fifteenth of the time");
-	pbft_delay_recv(&w, &b, 2500, &for_ever, sizeof(for_ever));
+	pbft_delay_recv(&w, &b, 2500, &for_ever);
 	ok(pbft_delay_deadline(&w) == 2600,
 	   "a peer can request another delay after the minimum interval");
 }
@@ -331,6 +332,26 @@ static void test_wait(void)
 	   "the application reports a delayed checkpoint when the delay has passed");
 }
 
+static void test_datagrams(void)
+{
+	struct pbft_xfer_hdr h = { PBFT_XFER_OF(PBFT_XFER_LIMIT), .seq = cpu_to_le64(1000) };
+	const u64 *allowed = pbft_app_limit(app)->allowed, own = allowed[0];
+	const u64 unexpected = pbft_app_xfer_stats(app)->unexpected;
+
+	pbft_app_peer_recv(app, 0, &h, sizeof(h));
+	pbft_app_peer_recv(app, 4, &h, sizeof(h));
+	pbft_app_peer_recv(app, PBFT_N_MAX + 1, &h, sizeof(h));
+	ok(allowed[0] == own && !allowed[4] && !allowed[1], "only other voters' datagrams count");
+	pbft_app_peer_recv(app, 1, &h, sizeof(h) - 1);
+	h.type = PBFT_XFER_TASKS;
+	pbft_app_peer_recv(app, 1, &h, sizeof(h));
+	ok(!allowed[1] && pbft_app_xfer_stats(app)->unexpected == unexpected + 2,
+	   "a truncated datagram and one of an unknown type are only counted");
+	h.type = PBFT_XFER_LIMIT;
+	pbft_app_peer_recv(app, 1, &h, sizeof(h));
+	ok(allowed[1] == 1000, "a datagram reaches the handler of its type");
+}
+
 int main(void)
 {
 	test_begin();
@@ -346,6 +367,7 @@ int main(void)
 	test_keys();
 	test_wait_limits();
 	test_wait();
+	test_datagrams();
 	ok(!pbft_app_error(app), "the application has reported no error");
 	pbft_app_undo(app, 7);
 	ok(pbft_app_error(app), "a batch that is final cannot be undone");

@@ -77,7 +77,7 @@ static void answers(u32 from, u64 wrong_from)
 	for (i = 0; wrong_from && i < ARRAY_SIZE(last.entries); i++)
 		if (le64_to_cpu(last.entries[i].seq) >= wrong_from)
 			last.entries[i].sum ^= 1;
-	pbft_trace_recv(&trace, from, &last, last_len);
+	pbft_trace_recv(&trace, from, &last.head, last_len);
 }
 
 static FILE *captured;

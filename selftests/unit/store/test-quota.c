@@ -38,7 +38,7 @@ static void announce(u32 peer, u64 bytes)
 		.type = PBFT_XFER_LIMIT, .seq = cpu_to_le64(bytes),
 	};
 
-	pbft_announce_recv(&limits, peer, &h, sizeof(h));
+	pbft_announce_recv(&limits, peer, &h);
 }
 
 /*
@@ -75,8 +75,6 @@ static void test_capacity(void)
 
 int main(void)
 {
-	struct pbft_xfer_hdr h = { .type = PBFT_XFER_GET };
-
 	test_begin();
 	st = test_store("db", 0);
 	st->opts.map_size = 100;
@@ -101,8 +99,6 @@ int main(void)
 	st->used = 5000;
 	pbft_announce_installed(&limits);
 	ok(st->limit >= 5000, "the limit rises to the size of a larger fetched state");
-	ok(!pbft_announce_recv(&limits, 1, &h, sizeof(h)) && !pbft_announce_recv(&limits, 1, &h, 3),
-	   "the handler of limit announcements ignores other and truncated messages");
 	test_capacity();
 	pbft_store_close(st);
 	return done_testing();

@@ -9,6 +9,7 @@
 #include "app_internal.h"
 #include "core/base/epoch.h"
 #include "lib/log/log.h"
+#include "pbftd/loop/task.h"
 #include "snapshot/attest.h"
 
 /* ---- state transfer ------------------------------------------------------------ */
@@ -17,7 +18,7 @@ static void xfer_send(void *arg, u32 peer, const void *data, u32 len)
 {
 	struct pbft_app *app = arg;
 
-	app->backend->ops->peer_send(app->backend, peer, data, len);
+	pbft_peers_send(app->backend, BIT_ULL(peer), data, len);
 }
 
 static void xfer_installed(void *arg, u64 seq, const struct pbft_digest *root)
@@ -276,34 +277,49 @@ void pbft_app_outdated(struct pbft_app *app, u32 peer, u8 generation)
 		pbft_generation_notify(&app->generation, peer, generation);
 }
 
-void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
-			u32 len)
+/* Handle a datagram of state transfer. It counts those of unknown types as unexpected. */
+static void transfer_recv(struct pbft_app *app, u32 peer, const struct pbft_xfer_hdr *h, u32 len)
 {
-	struct pbft_backend *b = app->backend;
-	bool done;
 	u64 now;
 
-	if (b && b->peer_recv && b->peer_recv(b->peer_recv_arg, peer, data, len))
-		return;
-	if (failed(app) || !app->xfer || pbft_announce_recv(&app->announce, peer, data, len) ||
-	    pbft_trace_recv(&app->trace, peer, data, len))
-		return;
-	check_store(app, pbft_origin_check_recv(&app->origin, peer, data, len, &done));
-	if (done)
-		return;
-	check_store(app, pbft_generation_recv(&app->generation, peer, data, len, &done));
-	if (done)
-		return;
 	/*
 	 * This message may complete a state transfer, which replaces the state. So first send the
 	 * pending results of the batches that were executed on the old state.
 	 */
 	pbft_app_flush(app);
 	now = now_ns();
-	if (failed(app) || pbft_delay_recv(&app->wait, app->backend, now, data, len))
+	if (failed(app))
 		return;
-	check_store(app, pbft_xfer_recv(app->xfer, now, peer, data, len));
+	if (pbft_xfer_type(h, len) == PBFT_XFER_WAIT) {
+		pbft_delay_recv(&app->wait, app->backend, now, h);
+		return;
+	}
+	check_store(app, pbft_xfer_recv(app->xfer, now, peer, h, len));
 	pbft_app_report_progress(app, now);
+}
+
+void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data, u32 len)
+{
+	struct pbft_backend *b = app->backend;
+	const struct pbft_xfer_hdr *h = data;
+	const u8 type = pbft_xfer_type(h, len);
+
+	if (peer >= PBFT_N_MAX || !(pbft_peers(b) & BIT_ULL(peer)))
+		return;
+	if (type >= PBFT_XFER_TASKS && b->daemon && pbft_tasks_receive(b->daemon, peer, h, len))
+		return;
+	if (failed(app) || !app->xfer)
+		return;
+	if (type == PBFT_XFER_LIMIT && len == sizeof(*h))
+		pbft_announce_recv(&app->announce, peer, h);
+	else if (type == PBFT_XFER_KEYS && len == sizeof(*h))
+		check_store(app, pbft_generation_recv(&app->generation, peer, h));
+	else if (type == PBFT_XFER_TRACE)
+		pbft_trace_recv(&app->trace, peer, h, len);
+	else if (type == PBFT_XFER_ORIGIN)
+		check_store(app, pbft_origin_check_recv(&app->origin, peer, h, len));
+	else
+		transfer_recv(app, peer, h, len);
 }
 
 void pbft_app_tick(struct pbft_app *app, u64 now)

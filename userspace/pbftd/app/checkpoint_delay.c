@@ -5,16 +5,13 @@
 /* The checkpoint delays that peers request take at most 1/WAIT_SHARE of the cluster's time. */
 #define WAIT_SHARE	5
 
-bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, const void *data,
-		     u32 len)
+void pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now,
+		     const struct pbft_xfer_hdr *h)
 {
-	const struct pbft_xfer_hdr *h = data;
 	u64 ns;
 
-	if (!pbft_xfer_is(data, len, PBFT_XFER_WAIT))
-		return false;
 	if (now < w->ignore_until || w->until)
-		return true;
+		return;
 	/*
 	 * Keep the delay of our checkpoints well below the setting Timeout, so that it does not
 	 * make a backup start a view change.
@@ -28,7 +25,6 @@ bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, cons
 	 * because a Byzantine peer could ask each of the other replicas in turn.
 	 */
 	w->ignore_until = now + ns * WAIT_SHARE * (b->schedule.n - 1);
-	return true;
 }
 
 int pbft_delay_checkpointed(struct pbft_delay *w, struct pbft_backend *b, u64 seq,

@@ -20,8 +20,9 @@ struct pbft_delay {
 	} kept[PBFT_SNAPSHOTS_MAX];
 };
 
-/* Handle a peer's request to delay checkpoints. Return false if the datagram is something else. */
-bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, const void *data, u32 len);
+/* Handle a peer's request to delay checkpoints. */
+void pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now,
+		     const struct pbft_xfer_hdr *h);
 /*
  * Report a checkpoint to the backend, or defer the report while a delay requested by a lagging peer
  * is in effect. pbft_delay_end() sends the deferred reports. Both functions return the backend's

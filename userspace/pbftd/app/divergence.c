@@ -10,7 +10,6 @@
 #include "lib/util/clock.h"
 #include "lib/log/log.h"
 #include "divergence.h"
-#include "pbftd/transfer/fetch.h"
 
 #define RETRY_INTERVAL	(200 * NSEC_PER_MSEC)
 #define TRIES		20
@@ -34,16 +33,14 @@ static void ask(struct pbft_trace *t, u32 peer)
 		.index = cpu_to_le32(t->peers[peer].number),
 	};
 
-	t->backend->ops->peer_send(t->backend, peer, &h, sizeof(h));
+	pbft_peers_send(t->backend, BIT_ULL(peer), &h, sizeof(h));
 }
 
 static void ask_all(struct pbft_trace *t, u64 now)
 {
-	u32 i;
-
-	for (i = 0; i < t->backend->schedule.n; i++)
-		if (i != t->backend->self && !t->peers[i].found)
-			ask(t, i);
+	for_each_replica(id, pbft_peers(t->backend))
+		if (!t->peers[id].found)
+			ask(t, id);
 	t->next = now + RETRY_INTERVAL;
 }
 
@@ -96,7 +93,7 @@ static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *q
 	}
 	memcpy(head, query, sizeof(*head));
 	head->rid = cpu_to_le32(ANSWER);
-	t->backend->ops->peer_send(t->backend, peer, packet, sizeof(*head) + n * sizeof(*entries));
+	pbft_peers_send(t->backend, BIT_ULL(peer), packet, sizeof(*head) + n * sizeof(*entries));
 }
 
 static void log_divergence(struct pbft_trace *t, const struct pbft_trace_peer *p)
@@ -159,20 +156,13 @@ static void compare(struct pbft_trace *t, u32 peer, const struct answer_entry *e
 	ask(t, peer);
 }
 
-bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len)
+void pbft_trace_recv(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *h, u32 len)
 {
-	const struct pbft_xfer_hdr *h = data;
-
-	if (!pbft_xfer_is(h, len, PBFT_XFER_TRACE))
-		return false;
-	if (!t->backend || peer >= t->backend->schedule.n || peer == t->backend->self)
-		return true;
 	if (le32_to_cpu(h->rid) != ANSWER)
 		answer(t, peer, h);
 	else if (t->until && !t->peers[peer].found)
 		compare(t, peer, (const void *)h->data,
 			(len - sizeof(*h)) / sizeof(struct answer_entry));
-	return true;
 }
 
 /* ---- repeating unanswered requests for checksums --------------------------------------- */

@@ -33,11 +33,8 @@ struct pbft_trace {
 void pbft_trace_bind(struct pbft_trace *t, struct pbft_store *st, struct pbft_backend *b);
 /* Start searching for the operation that made our state after batch @seq differ from the peers'. */
 void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq);
-/*
- * Handle a peer's request for the checksums of executed operations, or its reply with them. Return
- * false for any other message.
- */
-bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len);
+/* Handle a peer's request for the checksums of executed operations, or its reply with them. */
+void pbft_trace_recv(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *h, u32 len);
 void pbft_trace_tick(struct pbft_trace *t, u64 now);
 /* Return when pbft_trace_tick() is due next, or U64_MAX if no timer is running. */
 u64 pbft_trace_deadline(const struct pbft_trace *t);

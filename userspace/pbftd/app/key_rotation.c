@@ -6,7 +6,6 @@
 #include <errno.h>
 #include "key_rotation.h"
 #include "lib/log/log.h"
-#include "pbftd/transfer/fetch.h"
 
 static int read_generation(struct pbft_backend *b)
 {
@@ -85,7 +84,7 @@ void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation)
 		PBFT_XFER_OF(PBFT_XFER_KEYS), .index = cpu_to_le32(generation),
 	};
 
-	g->b->ops->peer_send(g->b, peer, &h, sizeof(h));
+	pbft_peers_send(g->b, BIT_ULL(peer), &h, sizeof(h));
 }
 
 /*
@@ -102,15 +101,12 @@ static u8 peers_generation(const struct pbft_generation *g)
 	return pbft_honest_bound(v, pbft_all_voters(v), reported);
 }
 
-int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,
-			 bool *ours)
+int pbft_generation_recv(struct pbft_generation *g, u32 peer, const struct pbft_xfer_hdr *h)
 {
-	const struct pbft_xfer_hdr *h = data;
 	u8 gen;
 	int rc;
 
-	*ours = len == sizeof(*h) && pbft_xfer_is(h, len, PBFT_XFER_KEYS);
-	if (!*ours || peer >= PBFT_N_MAX || le32_to_cpu(h->index) > 255)
+	if (le32_to_cpu(h->index) > 255)
 		return 0;
 	g->reported[peer] = le32_to_cpu(h->index);
 	gen = peers_generation(g);

@@ -37,11 +37,7 @@ int pbft_generation_record(struct pbft_generation *g, bool *done);
  * the later key @generation.
  */
 void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation);
-/*
- * Handle a peer's report of the key generation that we should use. *@ours is set if the message was
- * such a report.
- */
-int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,
-			 bool *ours);
+/* Handle a peer's report of the key generation that we should use. */
+int pbft_generation_recv(struct pbft_generation *g, u32 peer, const struct pbft_xfer_hdr *h);
 
 #endif /* PBFT_PBFTD_APP_KEY_ROTATION_H */

@@ -6,7 +6,6 @@
 #include "limit_announce.h"
 #include "apply/cluster_version.h"
 #include "apply/limit.h"
-#include "pbftd/transfer/fetch.h"
 
 #define SLOT		NSEC_PER_SEC
 #define ANNOUNCE_EVERY	(10 * NSEC_PER_SEC)
@@ -29,7 +28,7 @@
 #define RESIZING	8
 
 /*
- * Announce to @peer the store size that we allow. The header fields "offset" and "seq" both carry
+ * Announce to @peers the store size that we allow. The header fields "offset" and "seq" both carry
  * this size until the voters have voted on the store's size limit.
  *
  * After the vote, "offset" keeps the old size, which a lagging peer needs to execute the batches
@@ -38,7 +37,7 @@
  * Earlier releases read only "seq" and cannot count votes, so "seq" then carries our --map-size, as
  * the best approximation of the agreed limit.
  */
-static void announce(const struct pbft_announce *r, u32 peer, bool ask)
+static void announce(const struct pbft_announce *r, u64 peers, bool ask)
 {
 	const u64 self = BIT_ULL(r->backend->self);
 	const u64 size = r->learning ? 0 : r->allowed[r->backend->self];
@@ -50,16 +49,12 @@ static void announce(const struct pbft_announce *r, u32 peer, bool ask)
 		.offset = cpu_to_le64(size),
 	};
 
-	r->backend->ops->peer_send(r->backend, peer, &h, sizeof(h));
+	pbft_peers_send(r->backend, peers, &h, sizeof(h));
 }
 
 static void announce_all(struct pbft_announce *r, bool ask)
 {
-	u32 i;
-
-	for (i = 0; i < r->backend->schedule.n; i++)
-		if (i != r->backend->self)
-			announce(r, i, ask);
+	announce(r, pbft_peers(r->backend), ask);
 }
 
 static u64 announcers(const struct pbft_announce *r)
@@ -269,14 +264,8 @@ static int update_own_size(struct pbft_announce *r)
 	return pbft_store_set_announced_size(r->st, size);
 }
 
-bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32 len)
+void pbft_announce_recv(struct pbft_announce *r, u32 peer, const struct pbft_xfer_hdr *h)
 {
-	const struct pbft_xfer_hdr *h = data;
-
-	if (len != sizeof(*h) || !pbft_xfer_is(h, len, PBFT_XFER_LIMIT))
-		return false;
-	if (peer >= PBFT_N_MAX || !r->backend || peer == r->backend->self)
-		return true;
 	r->changed |= !r->allowed[peer] || (h->level & HAS_KEYS && !(r->has_keys & BIT_ULL(peer))) ||
 		      (h->level & RESIZING && !(r->resizing & BIT_ULL(peer)));
 	/*
@@ -291,8 +280,7 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 	r->offering = assign_bit(r->offering, peer, h->level & OFFERING);
 	r->resizing = assign_bit(r->resizing, peer, h->level & RESIZING);
 	if (le32_to_cpu(h->rid) & ANSWER)
-		announce(r, peer, false);
-	return true;
+		announce(r, BIT_ULL(peer), false);
 }
 
 void pbft_announce_ask(struct pbft_announce *r, u64 now)

@@ -80,8 +80,8 @@ u64 pbft_announce_safe_seq(const struct pbft_announce *r);
  */
 u64 pbft_announce_urgent_voters(const struct pbft_announce *r);
 
-/* Handle a peer's announcement of its --map-size. Return false for any other message. */
-bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32 len);
+/* Handle a peer's announcement of its --map-size. */
+void pbft_announce_recv(struct pbft_announce *r, u32 peer, const struct pbft_xfer_hdr *h);
 /* Ask the other daemons to announce their --map-size again, at most once a second. */
 void pbft_announce_ask(struct pbft_announce *r, u64 now);
 /*

@@ -5,7 +5,6 @@
 #include "lib/health/query.h"
 #include "lib/log/log.h"
 #include "origin_check.h"
-#include "pbftd/transfer/fetch.h"
 
 #define ASK_INTERVAL	(100 * NSEC_PER_MSEC)
 /*
@@ -31,7 +30,7 @@ static u32 short_id(const struct pbft_digest *id)
 	return pbft_be32_get(id->b);
 }
 
-static void send_origin(struct pbft_origin_check *c, u32 peer, const struct pbft_origin *ours,
+static void send_origin(struct pbft_origin_check *c, u64 peers, const struct pbft_origin *ours,
 			u32 rid)
 {
 	const struct pbft_xfer_hdr hdr = { PBFT_XFER_OF(PBFT_XFER_ORIGIN), .rid = cpu_to_le32(rid) };
@@ -40,7 +39,7 @@ static void send_origin(struct pbft_origin_check *c, u32 peer, const struct pbft
 
 	memcpy(packet, &hdr, sizeof(hdr));
 	memcpy(packet + sizeof(hdr), &m, sizeof(m));
-	c->backend->ops->peer_send(c->backend, peer, packet, sizeof(packet));
+	pbft_peers_send(c->backend, peers, packet, sizeof(packet));
 }
 
 /*
@@ -108,25 +107,21 @@ static void count(struct pbft_origin_check *c, u32 peer, bool same)
 	}
 }
 
-int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const void *data, u32 len,
-			   bool *done)
+int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const struct pbft_xfer_hdr *hdr,
+			   u32 len)
 {
-	const struct pbft_xfer_hdr *hdr = data;
-	const struct message *m;
+	const struct message *m = (const void *)hdr->data;
 	struct pbft_origin ours;
 	bool same;
 	int rc;
 
-	*done = pbft_xfer_is(data, len, PBFT_XFER_ORIGIN);
-	if (!*done || len != sizeof(*hdr) + sizeof(*m) || !c->backend ||
-	    peer >= c->backend->voters.n)
+	if (len != sizeof(*hdr) + sizeof(*m))
 		return 0;
-	m = (const void *)hdr->data;
 	rc = pbft_store_origin(c->st, &ours);
 	if (rc)
 		return rc;
 	if (le32_to_cpu(hdr->rid) != ANSWER)
-		send_origin(c, peer, &ours, ANSWER);
+		send_origin(c, BIT_ULL(peer), &ours, ANSWER);
 	same = pbft_digest_eq(&m->id, &ours.id);
 	if (!same)
 		report(c, peer, &ours, m);
@@ -150,8 +145,7 @@ int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now)
 			 REPLICAS(c->other), short_id(&ours.snapshot));
 		rc = -ESTALE;
 	}
-	for (u32 peer = 0; !rc && peer < c->backend->voters.n; peer++)
-		if (peer != c->backend->self && !(c->same & BIT_ULL(peer)))
-			send_origin(c, peer, &ours, 0);
+	if (!rc)
+		send_origin(c, pbft_peers(c->backend) & ~c->same, &ours, 0);
 	return rc;
 }

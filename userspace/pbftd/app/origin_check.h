@@ -32,12 +32,9 @@ struct pbft_origin_check {
  */
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b);
-/*
- * Handle a peer's report of which snapshot it was restored from. *@done is set if the datagram was
- * of that type.
- */
-int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const void *data, u32 len,
-			   bool *done);
+/* Handle a peer's report of which snapshot it was restored from. */
+int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const struct pbft_xfer_hdr *hdr,
+			   u32 len);
 int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now);
 
 static inline u64 pbft_origin_check_deadline(const struct pbft_origin_check *c)

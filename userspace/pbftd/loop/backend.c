@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Health queries that work with either backend. */
+/* Datagrams and health queries that work with either backend. */
 #include "backend.h"
+
+void pbft_peers_send(struct pbft_backend *b, u64 peers, const void *data, u32 len)
+{
+	for_each_replica(id, peers)
+		b->ops->peer_send(b, id, data, len);
+}
 
 struct pbft_health_query *pbft_backend_query_health(struct pbft_backend *b)
 {

@@ -119,6 +119,7 @@ struct pbft_link_opts {
 struct pbft_backend {
 	const struct pbft_backend_ops *ops;
 	struct pbft_app *app;
+	struct daemon *daemon;	/* whose tasks receive datagrams, or NULL */
 	u64 cluster;		/* cluster id; set when the backend is opened */
 	u32 epoch, self;
 	u64 timeout;		/* the cluster's Timeout setting, in ns */
@@ -177,12 +178,6 @@ struct pbft_backend {
 	u64 diverged_at;	/* when our state last differed from the peers'; 0: never */
 	bool store_full;	/* see PBFT_DF_STORE_FULL */
 	bool short_buffers;	/* see PBFT_DF_SHORT_BUFFERS */
-	/*
-	 * Optional: sees each datagram from a peer's daemon before the application does. It returns
-	 * true if it has consumed the datagram.
-	 */
-	bool (*peer_recv)(void *arg, u32 peer, const void *data, u32 len);
-	void *peer_recv_arg;
 	/* The daemon is no longer attached to its replica, and must call bind() again. */
 	bool lost;
 	char err[PBFT_ERR_MAX];
@@ -196,6 +191,14 @@ static inline struct pbft_nl_recovery pbft_recovery_to_nl(const struct pbft_reco
 	};
 }
 
+/* Return the bitmap of the other voters. */
+static inline u64 pbft_peers(const struct pbft_backend *b)
+{
+	return pbft_all_voters(&b->voters) & ~BIT_ULL(b->self);
+}
+
+/* Send a datagram (transfer/datagram.h) to the daemons in the bitmap @peers. It may be lost. */
+void pbft_peers_send(struct pbft_backend *b, u64 peers, const void *data, u32 len);
 /*
  * Return the replicas' latest health reports, which the caller frees, or NULL. This also asks the
  * replicas for new reports.

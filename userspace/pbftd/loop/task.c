@@ -17,7 +17,9 @@ int pbft_daemon_error(struct daemon *d, int rc, const char *why)
 static void clear(struct pbft_task *t)
 {
 	free(t->state);
-	*t = (struct pbft_task){ .ops = t->ops, .scope = t->scope, .due = U64_MAX, .fd = -1 };
+	*t = (struct pbft_task){
+		.ops = t->ops, .scope = t->scope, .datagram = t->datagram, .due = U64_MAX, .fd = -1,
+	};
 }
 
 static int begin(struct daemon *d, struct pbft_task *t)
@@ -83,6 +85,17 @@ u64 pbft_tasks_deadline(const struct daemon *d)
 	for_each_task(t, d)
 		due = min(due, t->due);
 	return due;
+}
+
+bool pbft_tasks_receive(struct daemon *d, u32 peer, const struct pbft_xfer_hdr *h, u32 len)
+{
+	for_each_task(t, d) {
+		if (t->state && t->datagram == h->type) {
+			t->ops->receive(t, peer, h, len);
+			return true;
+		}
+	}
+	return false;
 }
 
 /* Wait for the input that makes tasks due if @wakes, and for that of serve() if @serves. */

@@ -57,12 +57,18 @@ struct pbft_task_ops {
 	 * every few ms. Return true to stop the daemon.
 	 */
 	bool (*serve)(struct pbft_task *t);
+	/*
+	 * Handle a datagram of type t->datagram from another voter. @len covers at least the header.
+	 * This runs in a callback of the backend, so it must leave the backend and the store to run().
+	 */
+	void (*receive)(struct pbft_task *t, u32 peer, const struct pbft_xfer_hdr *h, u32 len);
 	void (*end)(struct pbft_task *t);	/* only if begin() has returned 0 */
 };
 
 struct pbft_task {
 	const struct pbft_task_ops *ops;
 	enum pbft_scope scope;
+	u8 datagram;		/* the type of the datagrams that the task exchanges, or 0 */
 	bool eager;
 	u64 due;		/* when to call run(); 0 at begin() */
 	/* Input for @client makes the task due. So does input on @fd, unless the task has serve(). */
@@ -79,6 +85,8 @@ void pbft_tasks_end(struct daemon *d, enum pbft_scope scope);
 /* Run the tasks that are due, up to the first one that does not return 0. Return its result. */
 int pbft_tasks_run(struct daemon *d, u64 now);
 u64 pbft_tasks_deadline(const struct daemon *d);
+/* Pass a datagram with a valid header to the task of its type. Return false if there is none. */
+bool pbft_tasks_receive(struct daemon *d, u32 peer, const struct pbft_xfer_hdr *h, u32 len);
 /*
  * Wait up to @ns for input on @fd or for a task. If @busy, leave out the tasks that have serve(),
  * because polling more descriptors costs more. Return true if the daemon was told to stop.

@@ -83,21 +83,15 @@ static struct pbft_node_config *config_of(const struct pbft_reporter *r)
 	return r->task->d->config;
 }
 
-static u64 peers_of(const struct pbft_reporter *r)
-{
-	return pbft_all_voters(&r->backend->voters) & ~BIT_ULL(r->backend->self);
-}
-
 /* ---- measuring packet loss ------------------------------------------------------------- */
 
 static void send_all(struct pbft_reporter *r, enum kind kind, u32 number)
 {
 	const struct pbft_xfer_hdr h = {
-		PBFT_XFER_OF(PBFT_XFER_REPORT), .level = kind, .index = cpu_to_le32(number),
+		PBFT_XFER_OF(r->task->datagram), .level = kind, .index = cpu_to_le32(number),
 	};
 
-	for_each_replica(id, peers_of(r))
-		r->backend->ops->peer_send(r->backend, id, &h, sizeof(h));
+	pbft_peers_send(r->backend, pbft_peers(r->backend), &h, sizeof(h));
 }
 
 static void measure(struct pbft_reporter *r, u64 now)
@@ -281,26 +275,20 @@ static void own_report(struct pbft_reporter *r, struct pbft_daemon_report *repor
 
 static void answer(struct pbft_reporter *r, u32 peer, u64 now)
 {
-	struct message m = { .hdr = { PBFT_XFER_OF(PBFT_XFER_REPORT), .level = ANSWER } };
+	struct message m = { .hdr = { PBFT_XFER_OF(r->task->datagram), .level = ANSWER } };
 
 	if (now - r->answered_at[peer] < ANSWER_EVERY)
 		return;
 	r->answered_at[peer] = now;
 	own_report(r, &m.report, now);
-	r->backend->ops->peer_send(r->backend, peer, &m, sizeof(m));
+	pbft_peers_send(r->backend, BIT_ULL(peer), &m, sizeof(m));
 }
 
-static bool receive(void *arg, u32 peer, const void *data, u32 len)
+static void receive(struct pbft_task *t, u32 peer, const struct pbft_xfer_hdr *h, u32 len)
 {
-	const struct pbft_xfer_hdr *h = data;
-	struct pbft_reporter *r = arg;
-	u64 now;
+	struct pbft_reporter *r = t->state;
+	const u64 now = now_ns();
 
-	if (!pbft_xfer_is(h, len, PBFT_XFER_REPORT))
-		return false;
-	if (peer >= PBFT_N_MAX || !(peers_of(r) & BIT_ULL(peer)))
-		return true;
-	now = now_ns();
 	if (h->level == ASK_AND_MEASURE)
 		measure(r, now);
 	/*
@@ -309,14 +297,13 @@ static bool receive(void *arg, u32 peer, const void *data, u32 len)
 	 */
 	if (h->level == ASK || h->level == ASK_AND_MEASURE) {
 		r->owed |= BIT_ULL(peer);
-		r->task->due = now;
+		t->due = now;
 	} else if (h->level == PROBE) {
 		count_probe(&r->from[peer], le32_to_cpu(h->index));
 	} else if (h->level == ANSWER && len >= sizeof(struct message)) {
 		memcpy(&r->reports.of[peer].report, h->data, sizeof(struct pbft_daemon_report));
 		r->received_at[peer] = now;
 	}
-	return true;
 }
 
 /*
@@ -332,7 +319,7 @@ static void log_split(struct pbft_reporter *r, u64 now, u64 interval)
 	char text[600];
 
 	own_report(r, &r->reports.of[self].report, now);
-	for_each_replica(id, peers_of(r))
+	for_each_replica(id, pbft_peers(r->backend))
 		fresh |= (u64)(now - r->received_at[id] < 2 * interval) << id;
 	if (!pbft_states_differ(&r->reports, fresh, &states) || states.seq == r->split_logged ||
 	    pbft_is_quorum(&r->backend->voters, states.group[0]))
@@ -461,8 +448,6 @@ static int begin(struct pbft_task *t)
 		return 0;
 	r->ask_at = r->began + PBFT_OVERDUE;
 	r->connect_at = r->ask_at;
-	b->peer_recv = receive;
-	b->peer_recv_arg = r;
 	open_socket(t, b);
 	return 0;
 }
@@ -473,11 +458,10 @@ static void end(struct pbft_task *t)
 
 	if (t->fd >= 0)
 		close(t->fd);
-	if (r->backend)
-		r->backend->peer_recv = NULL;
 	pbft_cert_fetch_end(&r->tcp);
 }
 
 const struct pbft_task_ops pbft_reporter_task = {
-	.size = sizeof(struct pbft_reporter), .begin = begin, .run = run, .serve = serve, .end = end,
+	.size = sizeof(struct pbft_reporter), .begin = begin, .run = run, .serve = serve,
+	.receive = receive, .end = end,
 };

@@ -451,9 +451,7 @@ int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 	const struct pbft_xfer_hdr *h = data;
 	struct xfer_job *j;
 
-	if (peer >= PBFT_N_MAX || len < sizeof(*h) ||
-	    le32_to_cpu(h->magic) != PBFT_XFER_MAGIC ||
-	    h->version != PBFT_XFER_VERSION) {
+	if (peer >= PBFT_N_MAX || !pbft_xfer_type(h, len)) {
 		x->stats.unexpected++;
 		return 0;
 	}

@@ -80,10 +80,7 @@ static void request_chunks(struct pbft_xfer *x, const struct xfer_job *j, u32 ch
 {
 	struct pbft_xfer_hdr *h = (void *)x->packet;
 
-	memset(h, 0, sizeof(*h));
-	h->magic = cpu_to_le32(PBFT_XFER_MAGIC);
-	h->version = PBFT_XFER_VERSION;
-	h->type = PBFT_XFER_GET;
+	*h = (struct pbft_xfer_hdr){ PBFT_XFER_OF(PBFT_XFER_GET) };
 	h->level = j->level;
 	h->more = more;
 	h->rid = cpu_to_le32(j->rid);
