@@ -14,7 +14,7 @@
 
 #include "apply/waiters.h"
 #include "core/base/packed.h"
-#include "pbftd/app/ticker.h"
+#include "pbftd/votes/ticker.h"
 #include "services/mvcc/mvcc.h"
 
 enum behaviour { FORGE, DROP, SWAP, SKIP, COMPACTED, EAGER, SILENT, BEHAVIOURS };

@@ -4,10 +4,10 @@
 #include <unistd.h>
 
 #include "../unit/kvstore.h"
-#include "apply/limit.h"
 #include "direct.h"
 #include "libpbft/client_priv.h"
-#include "pbftd/app/ticker.h"
+#include "pbftd/votes/ticker.h"
+#include "pbftd/votes/vote.h"
 #include "store/origin.h"
 
 #define CLIENT	100
@@ -93,7 +93,7 @@ struct mvcc_reader direct_execute(u32 id, const void *op, u32 len)
 
 u64 direct_tick(u32 voter, u64 time)
 {
-	const struct pbft_tick_op op = { .magic = PBFT_TICK_MAGIC, .time = cpu_to_le64(time) };
+	const struct pbft_voter_op op = { .magic = PBFT_TICK_MAGIC, .value = cpu_to_le64(time) };
 	struct mvcc_reader r = direct_execute(pbft_limit_id(direct.st->opts.epoch, voter), &op,
 					      sizeof(op));
 
@@ -257,7 +257,7 @@ void direct_open(u64 limit)
 	static u32 opened;
 	struct pbft_store_opts opts = {
 		.service = &pbft_service_mvcc, .cluster = TEST_CLUSTER, .epoch = 1, .map_size = limit,
-		.voters = &voters,
+		.voters = &voters, .execute_vote = pbft_vote_execute,
 	};
 	char name[16], err[PBFT_ERR_MAX];
 

@@ -7,7 +7,7 @@
 
 #include "../unit/tap.h"
 #include "direct.h"
-#include "pbftd/app/ticker.h"
+#include "pbftd/votes/ticker.h"
 
 #define MS	NSEC_PER_MSEC
 #define SEC	NSEC_PER_SEC

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "kvstore.h"
+#include "pbftd/votes/vote.h"
 #include "lib/ops/kv.h"
 
 bool test_summed;
@@ -50,6 +51,7 @@ int test_open(struct pbft_store **st, const char *name, u64 cluster, u32 epoch,
 	struct pbft_store_opts opts = {
 		.dir = test_path(name), .cluster = cluster, .epoch = epoch,
 		.self = self, .check = check, .map_size = 1u << 30, .summed = test_summed,
+		.execute_vote = pbft_vote_execute,
 	};
 
 	err[0] = 0;

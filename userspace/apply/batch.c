@@ -156,7 +156,7 @@ static int handler_of(struct pbft_store *st, const struct pbft_log_head *head,
 	int ret;
 
 	if (pbft_store_is_limit_client(st, req->client))
-		return PBFT_HANDLER_LIMIT;
+		return PBFT_HANDLER_VOTE;
 	if (!pbft_members_serves(&st->members, req->client))
 		return PBFT_HANDLER_REVOKED;
 	if (pbft_store_is_relayed(st, req)) {

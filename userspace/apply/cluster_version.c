@@ -29,42 +29,24 @@ int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_versio
 	return err;
 }
 
-bool pbft_is_cluster_version_offer(const struct pbft_op *op)
-{
-	const struct pbft_cluster_version_offer *m = op->data;
-
-	return op->len == sizeof(*m) &&
-	       !memcmp(m->magic, PBFT_CLUSTER_VERSION_MAGIC, sizeof(m->magic));
-}
-
 /*
- * Record the vote of @voter for a cluster version, and switch to that version if a quorum has voted
+ * Record the vote @b for a cluster version, and switch to that version if a quorum has voted
  * for it or for a higher one. A quorum has a correct member, so Byzantine voters cannot raise the
  * version by themselves.
  */
-int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_voters *voters,
-				     u32 epoch, u32 voter)
+int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_ballot *b)
 {
-	const struct pbft_cluster_version_offer *m = op->data;
-	const u64 version = le64_to_cpu(m->version);
 	u64 offering = 0;
 	union record r;
 	const int err = pbft_store_cluster_version(op->st, &r.is);
 
 	if (err)
 		return err;
-	/*
-	 * Discard the voters' version proposals from an earlier epoch, because replica ids may have
-	 * been reassigned since.
-	 */
-	if (r.is.epoch != epoch)
-		memset(r.is.offer, 0, sizeof(r.is.offer));
-	r.is.epoch = epoch;
-	r.is.offer[voter] = version;
-	for (u32 id = 0; id < voters->n; id++)
-		offering |= (u64)(r.is.offer[id] >= version) << id;
-	if (pbft_is_quorum(voters, offering))
-		r.is.active = max(r.is.active, version);
+	pbft_ballot_record(b, &r.is.epoch, r.is.offer);
+	for (u32 id = 0; id < b->voters->n; id++)
+		offering |= (u64)(r.is.offer[id] >= b->value) << id;
+	if (pbft_is_quorum(b->voters, offering))
+		r.is.active = max(r.is.active, b->value);
 	return pbft_state_put_numbers(op->st, PBFT_SESSION_CLUSTER_VERSION, 0, r.number,
 				      ARRAY_SIZE(r.number));
 }

@@ -7,26 +7,19 @@
  *	0	the rules of the first releases
  *	1	a request may carry several operations
  *	2	state format 2 (store/format.h); only pbftd --migrate votes for it
+ *
+ * A correct voter votes for version 1 only once all voters have said that they support it, and for
+ * version 2 only once version 1 is active.
  */
 #ifndef PBFT_APPLY_CLUSTER_VERSION_H
 #define PBFT_APPLY_CLUSTER_VERSION_H
 
-#include "service.h"
+#include "voter_op.h"
 
 /* The highest cluster version that a daemon votes for unless it runs with --migrate. */
 #define PBFT_CLUSTER_VERSION		1
 #define PBFT_CLUSTER_VERSION_MAX	2	/* the highest version that this release knows */
 #define PBFT_CLUSTER_VERSION_MAGIC	"\0pbftcv\1"
-
-/*
- * The operation by which a voter votes to raise the cluster version to @version. A correct voter
- * votes for version 1 only once all voters have said that they support it, and for version 2 only
- * once version 1 is active.
- */
-struct pbft_cluster_version_offer {
-	char magic[8];
-	__le64 version;
-} __packed;
 
 struct pbft_cluster_version {
 	u64 active;
@@ -46,9 +39,6 @@ bool pbft_store_excludes_earlier_releases(const struct pbft_store *st);
  * message in st->err.
  */
 int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v);
-int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_voters *voters,
-				     u32 epoch, u32 voter);
-
-bool pbft_is_cluster_version_offer(const struct pbft_op *op);
+int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_ballot *b);
 
 #endif /* PBFT_APPLY_CLUSTER_VERSION_H */

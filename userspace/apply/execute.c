@@ -2,8 +2,8 @@
 /* Passes an operation to the service, or to the part of pbftd that handles it. */
 #include "deferred.h"
 #include "execute.h"
-#include "limit.h"
 #include "open_clients.h"
+#include "voter_op.h"
 #include "core/base/packed.h"
 #include "store/cache.h"
 
@@ -47,8 +47,8 @@ int pbft_execute(struct pbft_store *st, struct pbft_op *op, enum pbft_handler ha
 		return s->refuses || op->open_key ? execute_or_undo(st, op) : s->execute(s, op);
 	case PBFT_HANDLER_MEMBERS:
 		return pbft_store_members_execute(op);
-	case PBFT_HANDLER_LIMIT:
-		return pbft_store_limit_execute(op);
+	case PBFT_HANDLER_VOTE:
+		return pbft_voter_op_execute(op);
 	case PBFT_HANDLER_FOLLOW:
 		return pbft_store_follow_execute(op);
 	case PBFT_HANDLER_PACKING_QUERY:

@@ -2,11 +2,9 @@
 /*
  * Each voter votes on the store's size limit by an ordered operation. This file counts the votes.
  */
-#include "cluster_version.h"
 #include "core/base/quorum.h"
 #include "limit.h"
 #include "store/state_record.h"
-#include "version.h"
 
 union record {
 	struct pbft_limit is;
@@ -14,11 +12,6 @@ union record {
 };
 
 _Static_assert(sizeof(union record) <= PBFT_STATE_NUMBERS_MAX * sizeof(u64), "the limit is stored as one record");
-
-static u32 epoch_of(const struct pbft_store *st)
-{
-	return st->members.now ? st->members.now->cfg.epoch : st->opts.epoch;
-}
 
 int pbft_store_limit(struct pbft_store *st, struct pbft_limit *l)
 {
@@ -44,19 +37,6 @@ int pbft_store_limit_load(struct pbft_store *st)
 	st->limit_replicated = l.bytes;
 	st->limit_falls_at = l.lower_at;
 	return err;
-}
-
-/*
- * Is @client one of the ids under which voters submit their votes on the size limit? A cluster of
- * an earlier release may have registered an ordinary client under such an id. That client keeps the
- * id, and its operations are not treated as votes.
- */
-bool pbft_store_is_limit_client(const struct pbft_store *st, u32 client)
-{
-	if (!pbft_is_limit_id(client))
-		return false;
-	return st->members.now ? !pbft_cluster_client(st->members.now, client) :
-				 !st->opts.uses_limit_ids;
 }
 
 u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent)
@@ -101,39 +81,18 @@ static void tally(struct pbft_limit *l, const struct pbft_voters *v, u64 seq)
 	}
 }
 
-int pbft_store_limit_execute(struct pbft_op *op)
+int pbft_store_limit_execute(struct pbft_op *op, const struct pbft_ballot *b)
 {
 	struct pbft_store *st = op->st;
-	const struct pbft_voters *v = st->members.now ? PBFT_VOTERS(&st->members.now->cfg) :
-							st->opts.voters;
-	const u32 epoch = epoch_of(st), voter = op->client % PBFT_N_MAX;
-	const struct pbft_limit_vote *vote = op->data;
-	const bool is_voter = v && voter < v->n && op->client == pbft_limit_id(epoch, voter);
-	const struct pbft_tick_op *tick = op->data;
 	union record r;
 	int err;
 
-	if (is_voter && pbft_service_of(st)->tick && op->len == sizeof(*tick) &&
-	    !memcmp(tick->magic, PBFT_TICK_MAGIC, sizeof(tick->magic)))
-		return st->service->tick(op, &(struct pbft_tick){ v, epoch, voter,
-								  le64_to_cpu(tick->time) });
-	if (is_voter && pbft_is_version_offer(op))
-		return pbft_store_version_offer(op, v, epoch, voter);
-	if (is_voter && pbft_is_cluster_version_offer(op))
-		return pbft_store_cluster_version_offer(op, v, epoch, voter);
-	if (!is_voter || op->len != sizeof(*vote) || !vote->bytes ||
-	    memcmp(vote->magic, PBFT_LIMIT_MAGIC, sizeof(vote->magic))) {
-		pbft_op_refuse(op, "");
-		return 0;
-	}
+	if (!b->value)
+		return pbft_vote_refuse(op);
 	err = pbft_store_limit(st, &r.is);
 	if (err)
 		return err;
-	/* Discard votes of an earlier epoch, because their replica ids may have been reassigned. */
-	if (r.is.epoch != epoch)
-		memset(r.is.vote, 0, sizeof(r.is.vote));
-	r.is.epoch = epoch;
-	r.is.vote[voter] = le64_to_cpu(vote->bytes);
-	tally(&r.is, v, st->head.seq + 1);
+	pbft_ballot_record(b, &r.is.epoch, r.is.vote);
+	tally(&r.is, b->voters, st->head.seq + 1);
 	return pbft_state_put_numbers(st, PBFT_SESSION_LIMIT, 0, r.number, ARRAY_SIZE(r.number));
 }

@@ -7,7 +7,7 @@
 #ifndef PBFT_APPLY_LIMIT_H
 #define PBFT_APPLY_LIMIT_H
 
-#include "service.h"
+#include "voter_op.h"
 
 #define PBFT_LIMIT_MAGIC	"\0pbftlm\1"
 
@@ -18,23 +18,6 @@
  * window, and the largest window has 1024 batches.
  */
 #define PBFT_LIMIT_DELAY	(1024 / 8 + 2)
-
-/* The operation by which a voter votes for a size limit of @bytes. */
-struct pbft_limit_vote {
-	char magic[8];
-	__le64 bytes;
-} __packed;
-
-#define PBFT_TICK_MAGIC		"\0pbfttk\1"
-
-/*
- * The operation by which a voter advances the clock against which a service's leases expire (see
- * struct pbft_tick). It is submitted under the same client id as the voter's votes on the limit.
- */
-struct pbft_tick_op {
-	char magic[8];
-	__le64 time;
-} __packed;
 
 /* The size limit and the votes on it, stored in this order, little endian. All zero: no votes. */
 struct pbft_limit {
@@ -58,12 +41,7 @@ u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent)
 int pbft_store_limit(struct pbft_store *st, struct pbft_limit *l);
 /* Set st->limit for the next batch, if the state has a limit. */
 int pbft_store_limit_load(struct pbft_store *st);
-/*
- * Execute an operation that a voter's daemon has submitted under its reserved client id. It is a
- * vote on the size limit, a vote for a new version, or an update of the lease clock.
- */
-int pbft_store_limit_execute(struct pbft_op *op);
-
-bool pbft_store_is_limit_client(const struct pbft_store *st, u32 client);
+/* Execute a vote for a limit of b->value bytes. */
+int pbft_store_limit_execute(struct pbft_op *op, const struct pbft_ballot *b);
 
 #endif /* PBFT_APPLY_LIMIT_H */

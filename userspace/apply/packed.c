@@ -35,6 +35,7 @@ int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
 		return err;
 	if (v.active)
 		return pbft_can_defer(req->client) ? handler : PBFT_HANDLER_NONE;
+	st->wakes_voter |= !st->wants_cluster_version;
 	st->wants_cluster_version = true;
 	return PBFT_HANDLER_SERVICE;
 }

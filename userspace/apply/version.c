@@ -88,14 +88,6 @@ int pbft_store_version_batch(struct pbft_store *st)
 	return err ?: pbft_store_version_select(st);
 }
 
-bool pbft_is_version_offer(const struct pbft_op *op)
-{
-	const struct pbft_version_offer *m = op->data;
-
-	return has_versions(op->st) && op->len == sizeof(*m) &&
-	       !memcmp(m->magic, PBFT_VERSION_MAGIC, sizeof(m->magic));
-}
-
 /*
  * Do the votes suffice to switch to the service version in @offer? A voter that lacks the new
  * version stops at the switch. So either all voters must vote for it, or a quorum must vote for it
@@ -115,26 +107,22 @@ static bool is_decided(const struct pbft_version *v, const struct pbft_voters *v
 	       (ready == pbft_all_voters(voters) || pbft_is_quorum(voters, urgent));
 }
 
-int pbft_store_version_offer(struct pbft_op *op, const struct pbft_voters *voters, u32 epoch,
-			     u32 voter)
+int pbft_store_version_offer(struct pbft_op *op, const struct pbft_ballot *b)
 {
-	const u64 offer = le64_to_cpu(((const struct pbft_version_offer *)op->data)->offer);
 	struct pbft_version v;
-	const int err = pbft_store_version(op->st, &v);
+	int err;
 
+	if (!has_versions(op->st))
+		return pbft_vote_refuse(op);
+	err = pbft_store_version(op->st, &v);
 	if (err)
 		return err;
-	/*
-	 * Discard the voters' version proposals from an earlier epoch, because replica ids may have
-	 * been reassigned since.
-	 */
-	if (v.epoch != epoch)
-		memset(v.offer, 0, sizeof(v.offer));
-	v.epoch = epoch;
-	v.offer[voter] = (u32)offer == v.active ? 0 : offer;
-	if (is_decided(&v, voters, v.offer[voter]))
+	pbft_ballot_record(b, &v.epoch, v.offer);
+	if ((u32)b->value == v.active)
+		v.offer[b->voter] = 0;
+	if (is_decided(&v, b->voters, v.offer[b->voter]))
 		v = (struct pbft_version){
-			.active = (u32)offer, .since = op->st->head.seq + 1, .epoch = epoch,
+			.active = (u32)b->value, .since = op->st->head.seq + 1, .epoch = b->epoch,
 		};
 	return save(op->st, &v);
 }

@@ -9,7 +9,7 @@
 #ifndef PBFT_APPLY_VERSION_H
 #define PBFT_APPLY_VERSION_H
 
-#include "service.h"
+#include "voter_op.h"
 
 #define PBFT_VERSION_MAGIC	"\0pbftvr\1"
 
@@ -24,12 +24,6 @@
  * with this flag suffices.
  */
 #define PBFT_OFFER_QUORUM	BIT_ULL(33)
-
-/* The operation by which a voter votes for a new service version, or withdraws that vote. */
-struct pbft_version_offer {
-	char magic[8];
-	__le64 offer;
-} __packed;
 
 /*
  * The service's version and the voters' votes to change it, stored in this order, little endian.
@@ -55,10 +49,7 @@ int pbft_store_version_select(struct pbft_store *st);
  * batch, it also records our service's version in the state if no version is recorded yet.
  */
 int pbft_store_version_batch(struct pbft_store *st);
-/* Execute @op, in which @voter votes for a service version. @voters are the voters of @epoch. */
-int pbft_store_version_offer(struct pbft_op *op, const struct pbft_voters *voters, u32 epoch,
-			     u32 voter);
-
-bool pbft_is_version_offer(const struct pbft_op *op);
+/* Execute a vote for a service version, or the withdrawal of one. */
+int pbft_store_version_offer(struct pbft_op *op, const struct pbft_ballot *b);
 
 #endif /* PBFT_APPLY_VERSION_H */

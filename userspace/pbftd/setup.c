@@ -8,6 +8,7 @@
 #include "pbftd/backend/control.h"
 #include "pbftd/membership/failure_vote.h"
 #include "pbftd/first_start.h"
+#include "pbftd/votes/vote.h"
 #include "lib/config/resolve.h"
 #include "lib/netlink/control_socket.h"
 #include "lib/util/lock.h"
@@ -141,6 +142,7 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 	o->store.stop_fd = d->sigfd;
 	o->store.summed = c && c->state_format == 2;
 	o->store.background = true;
+	o->store.execute_vote = pbft_vote_execute;
 	if (o->exec.service)
 		rc = start_services(d);
 	rc = rc ?: pbft_store_open(&d->store, &o->store, d->err, sizeof(d->err));

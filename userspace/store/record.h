@@ -225,7 +225,6 @@ int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number);
  * before each batch. pbft_store_is_members_op() returns 1 if @op is a membership operation, 0 if
  * not, or -errno. pbft_store_members_execute() executes a membership operation.
  */
-struct pbft_op;
 int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head);
 int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len);
 int pbft_store_members_execute(struct pbft_op *op);

@@ -16,10 +16,15 @@ enum pbft_sync {
 	PBFT_SYNC_ALWAYS,	/* changes are also committed before results are returned */
 };
 
+struct pbft_ballot;
+struct pbft_op;
+
 struct pbft_store_opts {
 	const char *dir;
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
 	const struct pbft_service_ops *next_service;	/* another version of @service, or NULL */
+	/* Executes the voters' votes: pbft_vote_execute(), or NULL if the log has none. */
+	int (*execute_vote)(struct pbft_op *op, const struct pbft_ballot *b);
 	bool any_version;	/* run @service even if the state requires another version of it */
 	/* The cluster id. With @read_only, 0 accepts the database of any cluster. */
 	u64 cluster;
@@ -291,6 +296,7 @@ struct pbft_store {
 	 * 1. This flag is local, and not part of the replicated state.
 	 */
 	bool wants_cluster_version;
+	bool wakes_voter;	/* the daemon should check at once whether it has a vote to submit */
 	/* The voters have agreed on @limit through the log (apply/limit.c). */
 	bool limit_replicated;
 	u64 limit_falls_at;	/* batch at which a lower @limit takes effect; 0: none */

@@ -5,9 +5,10 @@
  * nothing and agree with the ordered operation, and the batch must roll back completely.
  */
 #include "../lib/db.h"
-#include "apply/limit.h"
 #include "core/base/quorum.h"
 #include "lib/config/cluster.h"
+#include "pbftd/votes/ticker.h"
+#include "pbftd/votes/vote.h"
 #include "services/mvcc/mvcc.h"
 
 #define OPS	12
@@ -39,7 +40,7 @@ static void fill(void)
 	apply(DB_CLIENT, ++t, (u8[10]) { MVCC_MAGIC, PBFT_MVCC_COMPACT, 9 }, 10);
 	for (u64 i = 1; i <= 2000 / PBFT_TICK_LEAD; i++)
 		apply(pbft_limit_id(st->opts.epoch, 0), i,
-		      &(struct pbft_tick_op){ PBFT_TICK_MAGIC, cpu_to_le64(U64_MAX) }, 16);
+		      &(struct pbft_voter_op){ PBFT_TICK_MAGIC, cpu_to_le64(U64_MAX) }, 16);
 }
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
@@ -50,6 +51,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	db_make_dir(&db);
 	opts = db_options(&db, false, false);
 	opts.service = &pbft_service_mvcc;
+	opts.execute_vote = pbft_vote_execute;
 	opts.voters = pbft_voters_init(&voters, &(struct pbft_config){ .n = 1 });
 	fuzz_check(!pbft_store_open(&st, &opts, err, sizeof(err)), "%s", err);
 	fill();
@@ -63,7 +65,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
  */
 static struct pbft_store_req take_request(struct fuzz_in *in, u64 *ticks, u64 *ops)
 {
-	const struct pbft_tick_op tick = { PBFT_TICK_MAGIC, cpu_to_le64(U64_MAX) };
+	const struct pbft_voter_op tick = { PBFT_TICK_MAGIC, cpu_to_le64(U64_MAX) };
 	u8 op[2 + 255] = { MVCC_MAGIC };
 	const u8 kind = fuzz_u8(in);
 	u32 len;

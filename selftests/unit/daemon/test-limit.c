@@ -6,10 +6,13 @@
 #include "core/base/quorum.h"
 #include "../kvstore.h"
 #include "apply/limit.h"
-#include "pbftd/app/limit_voter.h"
+#include "lib/util/clock.h"
+#include "pbftd/votes/vote.h"
 #include "../tap.h"
 
 #define LOCAL	777777	/* this replica's own limit, which applies until the votes decide one */
+
+extern const struct pbft_task_ops pbft_voter_task;
 
 static const struct pbft_voters voters = { .n = 4, .total = 4, .faults = 1 };
 static struct pbft_store *st;
@@ -47,7 +50,7 @@ static u64 limit(void)
 
 static u8 submit(u32 client, u64 bytes, bool tentative)
 {
-	const struct pbft_limit_vote v = { PBFT_LIMIT_MAGIC, cpu_to_le64(bytes) };
+	const struct pbft_voter_op v = { PBFT_LIMIT_MAGIC, cpu_to_le64(bytes) };
 
 	return execute(client, &v, sizeof(v), tentative);
 }
@@ -183,13 +186,16 @@ static bool accepts_votes(u64 can_vote)
 	struct pbft_announce announced = {
 		.st = st, .backend = &b, .allowed = { 1000 }, .can_vote = can_vote,
 	};
-	struct pbft_limit_voter voter;
+	struct pbft_task voter = { .ops = &pbft_voter_task };
+	struct daemon d = {
+		.store = st, .backend = &b, .announce = &announced, .tasks = &voter, .n_tasks = 1,
+	};
 
 	installed = false;
-	pbft_limit_voter_begin(&voter, &announced, NULL);
-	if (pbft_limit_voter_tick(&voter, 1))
+	b.can_vote = true;
+	if (pbft_tasks_begin(&d, voter.scope) || pbft_tasks_run(&d, now_ns()))
 		abort();
-	pbft_limit_voter_end(&voter);
+	pbft_tasks_end(&d, voter.scope);
 	return installed;
 }
 

@@ -42,7 +42,7 @@ static u8 execute(u32 client, const void *op, u32 len)
 
 static void offer(u32 client)
 {
-	const struct pbft_cluster_version_offer op = { PBFT_CLUSTER_VERSION_MAGIC, cpu_to_le64(1) };
+	const struct pbft_voter_op op = { PBFT_CLUSTER_VERSION_MAGIC, cpu_to_le64(1) };
 
 	execute(client, &op, sizeof(op));
 }

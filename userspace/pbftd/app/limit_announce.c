@@ -5,7 +5,6 @@
 #include "lib/util/clock.h"
 #include "limit_announce.h"
 #include "apply/cluster_version.h"
-#include "apply/limit.h"
 
 #define SLOT		NSEC_PER_SEC
 #define ANNOUNCE_EVERY	(10 * NSEC_PER_SEC)
@@ -142,6 +141,14 @@ u64 pbft_announce_urgent_voters(const struct pbft_announce *r)
 	for (u32 i = 0; i < r->backend->voters.n; i++)
 		most = max(most, r->allowed[i]);
 	return least != most && least < r->st->used + URGENT_SPACE ? heard : 0;
+}
+
+bool pbft_announce_needs_votes(const struct pbft_announce *r, const struct pbft_limit *l)
+{
+	for (u32 id = 0; id < r->backend->voters.n; id++)
+		if (r->allowed[id] && r->allowed[id] != PBFT_STORE_MAP_DEFAULT)
+			return true;
+	return l->epoch || r->offering || r->resizing || r->st->used > PBFT_STORE_MAP_DEFAULT / 4;
 }
 
 static int set_limit(struct pbft_announce *r)

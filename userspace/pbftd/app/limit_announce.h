@@ -2,7 +2,7 @@
 /*
  * Exchanges announcements about the store's size limit between the voters' daemons. An announcement
  * has the store size that the sender allows (its --map-size). It also says whether the sender can
- * vote on the limit through the replicated log (limit_voter.c).
+ * vote on the limit through the replicated log (votes/store_limit.c).
  *
  * Until such votes have decided a limit, each daemon derives one from the announcements, as earlier
  * releases do. That limit is the largest size that all but f voters allow. It is recomputed
@@ -18,7 +18,7 @@
 #define PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
 
 #include "pbftd/loop/backend.h"
-#include "store/store.h"
+#include "apply/limit.h"
 
 struct pbft_announce {
 	struct pbft_store *st;
@@ -47,7 +47,7 @@ struct pbft_announce {
 	bool began_empty;	/* the store had executed no batch when this daemon started */
 	/*
 	 * Set when a peer's first announcement arrives, or when a peer is added to @resizing or
-	 * @has_keys. limit_voter.c then checks at once whether to vote on the size limit, and
+	 * @has_keys. votes/voter.c then checks at once whether to vote on the size limit, and
 	 * clears this flag.
 	 */
 	bool changed;
@@ -79,6 +79,12 @@ u64 pbft_announce_safe_seq(const struct pbft_announce *r);
  * which voters have started so far.
  */
 u64 pbft_announce_urgent_voters(const struct pbft_announce *r);
+
+/*
+ * Must the voters vote on the store's size limit @l? There is no need while all of them use the
+ * default --map-size and the store is far from full.
+ */
+bool pbft_announce_needs_votes(const struct pbft_announce *r, const struct pbft_limit *l);
 
 /* Handle a peer's announcement of its --map-size. */
 void pbft_announce_recv(struct pbft_announce *r, u32 peer, const struct pbft_xfer_hdr *h);

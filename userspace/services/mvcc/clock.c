@@ -3,7 +3,7 @@
  * Maintains the lease clock, the replicated time against which leases expire.
  *
  * Each voter submits its own estimate of the clock in an operation called a tick
- * (pbftd/app/ticker.c). The clock is the latest time that the estimates of more than f voters have
+ * (pbftd/votes/ticker.c). The clock is the latest time that the estimates of more than f voters have
  * reached, so at least one correct voter has reached it. Executing a tick also expires leases and
  * unfinished uploads (upload.c), and deletes compacted history.
  *

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * A voter's estimate of the lease clock, the replicated time against which leases expire.
- * limit_voter.c submits the estimate periodically, in an operation called a tick.
+ * lease_clock.c submits the estimate periodically, in an operation called a tick.
  */
-#ifndef PBFT_PBFTD_APP_TICKER_H
-#define PBFT_PBFTD_APP_TICKER_H
+#ifndef PBFT_PBFTD_VOTES_TICKER_H
+#define PBFT_PBFTD_VOTES_TICKER_H
 
 #include "core/base/types.h"
 
+#define PBFT_TICK_MAGIC		"\0pbfttk\1"
 #define PBFT_TICK_PERIOD	(250 * NSEC_PER_MSEC)
 
 /*
@@ -55,4 +56,4 @@ void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock);
 int pbft_ticker_load(struct pbft_ticker *t, const char *dir, u64 last_batch_at);
 bool pbft_ticker_save(const struct pbft_ticker *t, int fd);
 
-#endif /* PBFT_PBFTD_APP_TICKER_H */
+#endif /* PBFT_PBFTD_VOTES_TICKER_H */
