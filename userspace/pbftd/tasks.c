@@ -7,27 +7,26 @@
  * datagram is at least PBFT_XFER_TASKS, and is never changed or reused.
  */
 #define TASKS(TASK) \
-	TASK(relay, BOUND) \
-	TASK(manager, MEMBER) \
-	TASK(voter, BOUND) \
-	TASK(reclaim, VOTER) \
-	TASK(usage, VOTER) \
-	TASK(status, VOTER) \
-	TASK(addresses, VOTER) \
-	TASK(file_watch, VOTER) \
-	TASK(reload, MEMBER) \
-	TASK(reporter, MEMBER, .datagram = 17) \
-	TASK(metrics, MEMBER) \
-	TASK(watchdog, PROCESS) \
-	TASK(stop, PROCESS) \
+	TASK(relay, BOUND), \
+	TASK(manager, MEMBER), \
+	TASK(voter, BOUND), \
+	TASK(reclaim, VOTER), \
+	TASK(usage, VOTER), \
+	TASK(status, VOTER), \
+	TASK(addresses, VOTER), \
+	TASK(file_watch, VOTER), \
+	TASK(reload, MEMBER), \
+	TASK(reporter, MEMBER, .datagram = 17), \
+	TASK(metrics, MEMBER), \
+	TASK(watchdog, PROCESS), \
+	TASK(stop, PROCESS), \
 	TASK(control, MEMBER)
 
-#define DECLARE(name, ...)	extern const struct pbft_task_ops pbft_##name##_task;
+#define OPS(name, ...)	pbft_##name##_task
 #define ROW(name, when, ...) \
-	{ .ops = &pbft_##name##_task, .scope = PBFT_SCOPE_##when, .due = U64_MAX, .fd = -1, __VA_ARGS__ },
+	{ .ops = &OPS(name), .scope = PBFT_SCOPE_##when, .due = U64_MAX, .fd = -1, __VA_ARGS__ }
 
-TASKS(DECLARE)
-
+extern const struct pbft_task_ops TASKS(OPS);
 static struct pbft_task tasks[] = { TASKS(ROW) };
 
 _Static_assert(ARRAY_SIZE(tasks) <= PBFT_TASKS_MAX, "too many tasks");

@@ -4,17 +4,16 @@
 
 /* VOTE(name) stands for the struct pbft_vote_kind that is called pbft_<name>_vote. */
 #define VOTES(VOTE) \
-	VOTE(service_version) \
-	VOTE(store_limit) \
-	VOTE(cluster_version) \
+	VOTE(service_version), \
+	VOTE(store_limit), \
+	VOTE(cluster_version), \
 	VOTE(lease_clock)
 
-#define DECLARE(name)	extern const struct pbft_vote_kind pbft_##name##_vote;
-#define ROW(name)	&pbft_##name##_vote,
+#define KIND(name)	pbft_##name##_vote
+#define ROW(name)	&KIND(name)
 
-VOTES(DECLARE)
-
-const struct pbft_vote_kind *const pbft_votes[] = { VOTES(ROW) NULL };
+extern const struct pbft_vote_kind VOTES(KIND);
+const struct pbft_vote_kind *const pbft_votes[] = { VOTES(ROW), NULL };
 
 int pbft_vote_execute(struct pbft_op *op, const struct pbft_ballot *b)
 {
