@@ -64,6 +64,8 @@ struct pbft_conf {
 	struct pbft_config core;
 	struct pbft_identity self;
 	union pbft_addr listen;
+	char mac[sizeof_field(struct pbft_identity, mac)];
+	u32 encrypt;		/* @mac and @encrypt are copied to @self */
 	u32 mtu;		/* max. bytes of UDP payload in a datagram */
 	u32 service;		/* enum pbft_service_kind: a daemon, or the null service */
 	u32 null_reply;		/* bytes in each result of the null service */

@@ -4,11 +4,13 @@
 
 Writes kmod/netlink/policy.c and kmod/netlink/policy.h from
 Documentation/netlink/specs/pbft.yaml: for each command that may be sent to the kernel its
-attributes, their types and their limits.
+attributes, their types and their limits. The entries of the cluster's settings come from their
+table in C, so this only checks that the specification agrees with that table.
 
 usage: netlink-policy.py [--check]    --check only reports whether the files are up to date
 """
 import os
+import re
 import sys
 from typing import Any
 
@@ -21,6 +23,18 @@ HEAD = f"/* Made by scripts/netlink-policy.py from {SPEC}. */\n"
 # specification's format cannot express that.
 OUTPUT_ONLY = {"node": {"counter"}, "recovery": {"seq", "ended"}}
 PLAIN = {"u8": "NLA_U8", "u32": "NLA_U32", "u64": "NLA_U64", "flag": "NLA_FLAG"}
+SETTINGS = "kmod/core/base/settings.h"
+ROW = re.compile(r'\n(?:CORE|HOST)\("\w+", (\w+),.*?(PBFT_A_\w+)', re.S)
+WIDE = "ID", "TIME"     # the kinds of settings that have 64 bits
+SETTING_MACRO = """
+#define CORE(key, kind, field, flags, json, description, attr, report) \\
+\t[attr] = { \\
+\t.type = PBFT_VALUE_##kind == PBFT_VALUE_ID || PBFT_VALUE_##kind == PBFT_VALUE_TIME ? NLA_U64 : \\
+\t\tPBFT_VALUE_##kind == PBFT_VALUE_MAC ? NLA_NUL_STRING : NLA_U32, \\
+\t.len = PBFT_VALUE_##kind == PBFT_VALUE_MAC ? 63 : 0 },
+#define HOST CORE
+#define DAEMON(...)
+"""
 
 
 class Spec:
@@ -63,10 +77,25 @@ class Spec:
     def policy(self, name: str, of: str, names: list[str]) -> tuple[str, str]:
         """Return the declaration and the definition of a policy."""
         chosen = [a for a in self.sets[of]["attributes"] if a["name"] in names]
-        head = (f"const struct nla_policy pbft_{name.replace('-', '_')}_policy"
-                f"[{self.constant(of, chosen[-1]['name'])} + 1]")
-        return (f"extern {head};\n",
-                f"\n{head} = {{\n" + "".join(self.entry(of, a) for a in chosen) + "};\n")
+        last = self.constant(of, chosen[-1]["name"])
+        entries = [self.entry(of, a) for a in chosen]
+        if name == "set":
+            last, entries = "PBFT_A_MAX", with_settings(entries)
+        head = f"const struct nla_policy pbft_{name.replace('-', '_')}_policy[{last} + 1]"
+        return f"extern {head};\n", f"\n{head} = {{\n" + "".join(entries) + "};\n"
+
+
+def with_settings(entries: list[str]) -> list[str]:
+    """Replace the entries of the cluster's settings by an expansion of their table."""
+    with open(os.path.join(TOP, SETTINGS), encoding="ascii") as text:
+        rows = ROW.findall(text.read())
+    for kind, attr in rows:
+        policy = "NUL_STRING, .len = 63" if kind == "MAC" else "U64" if kind in WIDE else "U32"
+        entry = f"\t[{attr}] = {{ .type = NLA_{policy} }},\n"
+        if entry not in entries:
+            sys.exit(f"{SPEC}:1: error: the command set lacks {attr} of {SETTINGS}, as {policy}")
+        entries.remove(entry)
+    return ['#include "core/base/settings.h"\n', *entries]
 
 
 def make() -> dict[str, str]:
@@ -91,7 +120,8 @@ def make() -> dict[str, str]:
             f"\n#endif /* {guard} */\n",
         "kmod/netlink/policy.c":
             "// SPDX-License-Identifier: GPL-2.0\n" + HEAD +
-            '#include "policy.h"\n' + "".join(b[1] for b in both),
+            '#include "core/base/setting_kinds.h"\n#include "policy.h"\n' + SETTING_MACRO +
+            "".join(b[1] for b in both),
     }
 
 

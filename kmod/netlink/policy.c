@@ -1,6 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Made by scripts/netlink-policy.py from Documentation/netlink/specs/pbft.yaml. */
+#include "core/base/setting_kinds.h"
 #include "policy.h"
+
+#define CORE(key, kind, field, flags, json, description, attr, report) \
+	[attr] = { \
+	.type = PBFT_VALUE_##kind == PBFT_VALUE_ID || PBFT_VALUE_##kind == PBFT_VALUE_TIME ? NLA_U64 : \
+		PBFT_VALUE_##kind == PBFT_VALUE_MAC ? NLA_NUL_STRING : NLA_U32, \
+	.len = PBFT_VALUE_##kind == PBFT_VALUE_MAC ? 63 : 0 },
+#define HOST CORE
+#define DAEMON(...)
 
 const struct nla_policy pbft_node_policy[PBFT_NODE_A_KEY_ID + 1] = {
 	[PBFT_NODE_A_ID] = { .type = NLA_U32 },
@@ -20,37 +29,17 @@ const struct nla_policy pbft_recovery_policy[PBFT_RECOVERY_A_REPAIRED + 1] = {
 	[PBFT_RECOVERY_A_REPAIRED] = { .type = NLA_U32 },
 };
 
-const struct nla_policy pbft_set_policy[PBFT_A_ENCRYPT + 1] = {
+const struct nla_policy pbft_set_policy[PBFT_A_MAX + 1] = {
+#include "core/base/settings.h"
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
-	[PBFT_A_CLUSTER] = { .type = NLA_U64 },
-	[PBFT_A_EPOCH] = { .type = NLA_U32 },
-	[PBFT_A_FAULTS] = { .type = NLA_U32 },
 	[PBFT_A_SELF] = { .type = NLA_U32 },
 	[PBFT_A_PRIVATE_KEY] = NLA_POLICY_EXACT_LEN(32),
-	[PBFT_A_MAC] = { .type = NLA_NUL_STRING, .len = 63 },
-	[PBFT_A_MTU] = { .type = NLA_U32 },
-	[PBFT_A_CHECKPOINT_INTERVAL] = { .type = NLA_U32 },
-	[PBFT_A_WINDOW] = { .type = NLA_U32 },
-	[PBFT_A_PIPELINE] = { .type = NLA_U32 },
-	[PBFT_A_BATCH_MAX] = { .type = NLA_U32 },
-	[PBFT_A_BATCH_BYTES] = { .type = NLA_U32 },
-	[PBFT_A_INLINE_MAX] = { .type = NLA_U32 },
-	[PBFT_A_TIMEOUT] = { .type = NLA_U64 },
-	[PBFT_A_TIMEOUT_MAX] = { .type = NLA_U64 },
-	[PBFT_A_STATUS_INTERVAL] = { .type = NLA_U64 },
-	[PBFT_A_HEARTBEAT] = { .type = NLA_U64 },
-	[PBFT_A_CLOCK_SKEW] = { .type = NLA_U64 },
 	[PBFT_A_REPLICA] = { .type = NLA_NESTED },
 	[PBFT_A_CLIENT] = { .type = NLA_NESTED },
 	[PBFT_A_SERVICE] = { .type = NLA_U32 },
 	[PBFT_A_NULL_REPLY] = { .type = NLA_U32 },
 	[PBFT_A_KEY_ID] = { .type = NLA_U8 },
-	[PBFT_A_RECOVERY_INTERVAL] = { .type = NLA_U64 },
-	[PBFT_A_READ_ONLY] = { .type = NLA_U32 },
-	[PBFT_A_TURN] = { .type = NLA_U32 },
-	[PBFT_A_CRASH_ONLY] = { .type = NLA_U32 },
 	[PBFT_A_WEIGHTS] = NLA_POLICY_EXACT_LEN(256),
-	[PBFT_A_ENCRYPT] = { .type = NLA_U32 },
 };
 
 const struct nla_policy pbft_get_policy[PBFT_A_NAME + 1] = {

@@ -8,8 +8,8 @@
 #include "family.h"
 
 struct field {
-	u8 attr;
-	u8 size;
+	u16 attr;
+	u8 size;		/* a field of more than 8 bytes is a string */
 	u16 offset;
 	const char *name;
 };
@@ -21,37 +21,32 @@ struct field {
 	.name = _name, \
 }
 
+#define HOST(key, kind, member, flags, json, description, attr, report) \
+	FIELD(attr, member, description),
+#define CORE(key, kind, member, ...) HOST(key, kind, core.member, __VA_ARGS__)
+#define DAEMON(...)
+
 static const struct field fields[] = {
-	FIELD(PBFT_A_CLUSTER, core.cluster, "the cluster id"),
-	FIELD(PBFT_A_EPOCH, core.epoch, "the epoch"),
-	FIELD(PBFT_A_FAULTS, core.f, "the number of faults"),
+#include "core/base/settings.h"
 	FIELD(PBFT_A_SELF, core.self, "our own replica id"),
-	FIELD(PBFT_A_MTU, mtu, "the MTU"),
-	FIELD(PBFT_A_CHECKPOINT_INTERVAL, core.k, "the checkpoint interval"),
-	FIELD(PBFT_A_WINDOW, core.l, "the window"),
-	FIELD(PBFT_A_PIPELINE, core.pipeline, "the pipeline"),
-	FIELD(PBFT_A_BATCH_MAX, core.batch_max, "the batch limit"),
-	FIELD(PBFT_A_BATCH_BYTES, core.batch_bytes, "the batch size"),
-	FIELD(PBFT_A_INLINE_MAX, core.inline_max, "the inline limit"),
-	FIELD(PBFT_A_TIMEOUT, core.t_base, "the timeout"),
-	FIELD(PBFT_A_TIMEOUT_MAX, core.t_max, "the largest timeout"),
-	FIELD(PBFT_A_STATUS_INTERVAL, core.t_status, "the status interval"),
-	FIELD(PBFT_A_HEARTBEAT, core.t_heartbeat, "the heartbeat"),
-	FIELD(PBFT_A_CLOCK_SKEW, core.clock_skew, "the clock skew"),
 	FIELD(PBFT_A_SERVICE, service, "the service"),
 	FIELD(PBFT_A_NULL_REPLY, null_reply, "the null service's reply"),
-	FIELD(PBFT_A_RECOVERY_INTERVAL, recovery, "the recovery interval"),
-	FIELD(PBFT_A_READ_ONLY, core.read_only, "the read-only path"),
-	FIELD(PBFT_A_TURN, core.turn, "the turn"),
-	FIELD(PBFT_A_CRASH_ONLY, core.crash_only, "the fault model"),
-	FIELD(PBFT_A_ENCRYPT, self.encrypt, "encryption"),
 };
 
-static u64 conf_field_get(const struct pbft_conf *conf, const struct field *f)
+static const void *conf_field(const struct pbft_conf *conf, const struct field *f)
 {
-	const void *p = (const char *)conf + f->offset;
+	return (const char *)conf + f->offset;
+}
 
-	return f->size == sizeof(u64) ? *(const u64 *)p : *(const u32 *)p;
+static int conf_field_put(struct sk_buff *skb, const struct pbft_conf *conf, const struct field *f)
+{
+	const void *p = conf_field(conf, f);
+
+	if (f->size > sizeof(u64))
+		return nla_put_string(skb, f->attr, p);
+	if (f->size == sizeof(u64))
+		return nla_put_u64_64bit(skb, f->attr, *(const u64 *)p, PBFT_A_PAD);
+	return nla_put_u32(skb, f->attr, *(const u32 *)p);
 }
 
 static void conf_field_set(struct pbft_conf *conf, const struct field *f,
@@ -59,7 +54,9 @@ static void conf_field_set(struct pbft_conf *conf, const struct field *f,
 {
 	void *p = (char *)conf + f->offset;
 
-	if (f->size == sizeof(u64))
+	if (f->size > sizeof(u64))
+		nla_strscpy(p, attr, f->size);	/* pads with zeros */
+	else if (f->size == sizeof(u64))
 		*(u64 *)p = nla_get_u64(attr);
 	else
 		*(u32 *)p = nla_get_u32(attr);
@@ -72,7 +69,7 @@ void pbft_conf_default(struct pbft_conf *conf)
 	conf->core.epoch = 1;
 	conf->mtu = PBFT_MTU_DEFAULT;
 	conf->service = PBFT_SERVICE_DAEMON;
-	strscpy(conf->self.mac, PBFT_MAC_DEFAULT, sizeof(conf->self.mac));
+	strscpy_pad(conf->mac, PBFT_MAC_DEFAULT, sizeof(conf->mac));
 }
 
 static void identity_update(struct pbft_conf *conf)
@@ -82,6 +79,8 @@ static void identity_update(struct pbft_conf *conf)
 	id->cluster = conf->core.cluster;
 	id->epoch = conf->core.epoch;
 	id->self = conf->core.self;
+	id->encrypt = conf->encrypt;
+	memcpy(id->mac, conf->mac, sizeof(id->mac));
 }
 
 void pbft_conf_parse(struct pbft_conf *conf, struct genl_info *info)
@@ -100,9 +99,6 @@ void pbft_conf_parse(struct pbft_conf *conf, struct genl_info *info)
 	attr = info->attrs[PBFT_A_KEY_ID];
 	if (attr)
 		conf->key_id = nla_get_u8(attr);
-	attr = info->attrs[PBFT_A_MAC];
-	if (attr)
-		nla_strscpy(conf->self.mac, attr, sizeof(conf->self.mac));
 	attr = info->attrs[PBFT_A_PRIVATE_KEY];
 	if (attr) {
 		nla_memcpy(conf->self.private_key, attr, PBFT_KEY_LEN);
@@ -146,7 +142,7 @@ const char *pbft_conf_differs(const struct pbft_conf *a,
 	unsigned int i;
 
 	for (i = 0; i < ARRAY_SIZE(fields); i++) {
-		if (conf_field_get(a, &fields[i]) != conf_field_get(b, &fields[i]))
+		if (memcmp(conf_field(a, &fields[i]), conf_field(b, &fields[i]), fields[i].size))
 			return fields[i].name;
 	}
 	if (memcmp(a->core.weight, b->core.weight, sizeof(a->core.weight)))
@@ -155,8 +151,6 @@ const char *pbft_conf_differs(const struct pbft_conf *a,
 		return "the number of replicas";
 	if (a->key_id != b->key_id)
 		return "the key generation";
-	if (strcmp(a->self.mac, b->self.mac))
-		return "the MAC";
 	if (a->self.has_key != b->self.has_key ||
 	    memcmp(a->self.private_key, b->self.private_key, PBFT_KEY_LEN))
 		return "the private key";
@@ -177,21 +171,12 @@ bool pbft_identity_eq(const struct pbft_identity *a,
 int pbft_conf_put(struct sk_buff *skb, const struct pbft_conf *conf)
 {
 	const struct field *f;
-	u64 value;
-	int err;
 
-	for (f = fields; f < fields + ARRAY_SIZE(fields); f++) {
-		if (f->attr == PBFT_A_SELF)	/* pbft_state_put() adds this attribute */
-			continue;
-		value = conf_field_get(conf, f);
-		err = f->size == sizeof(u64) ?
-			nla_put_u64_64bit(skb, f->attr, value, PBFT_A_PAD) :
-			nla_put_u32(skb, f->attr, value);
-		if (err)
-			return err;
-	}
+	/* pbft_state_put() adds PBFT_A_SELF. */
+	for (f = fields; f < fields + ARRAY_SIZE(fields); f++)
+		if (f->attr != PBFT_A_SELF && conf_field_put(skb, conf, f))
+			return -EMSGSIZE;
 	if (nla_put(skb, PBFT_A_WEIGHTS, sizeof(conf->core.weight), conf->core.weight) ||
-	    nla_put_string(skb, PBFT_A_MAC, conf->self.mac) ||
 	    (conf->self.has_key &&
 	     nla_put(skb, PBFT_A_PUBLIC_KEY, PBFT_KEY_LEN,
 		     conf->self.public_key)))

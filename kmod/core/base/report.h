@@ -55,7 +55,8 @@ enum pbft_setting {
 	PBFT_SET_HEARTBEAT,
 	PBFT_SET_CLOCK_SKEW,
 	PBFT_SET_RECOVERY,
-	PBFT_SETTINGS
+	PBFT_SETTINGS,
+	PBFT_SET_NONE = PBFT_SETTINGS	/* a setting that the REPORT does not carry */
 };
 
 /*

@@ -41,35 +41,31 @@ static void put_text(char *to, size_t size, const char *text)
 		memcpy(to, text, strnlen(text, size));
 }
 
+#define CORE(key, kind, field, flags, json, description, attr, report) { report, c->cfg.field },
+#define HOST(...)
+#define DAEMON(...)
+
 static void put_settings(struct pbft_report *m, const struct pbft_host_info *r,
 			 const struct pbft_core *c)
 {
-	const u64 value[PBFT_SETTINGS] = {
-		[PBFT_SET_REPLICAS] = c->n,
-		[PBFT_SET_CLIENTS] = c->client_count,
-		[PBFT_SET_FAULTS] = c->cfg.f,
-		[PBFT_SET_MTU] = r->mtu,
-		[PBFT_SET_CHECKPOINT_INTERVAL] = c->cfg.k,
-		[PBFT_SET_WINDOW] = c->cfg.l,
-		[PBFT_SET_READ_ONLY] = c->cfg.read_only,
-		[PBFT_SET_PIPELINE] = c->cfg.pipeline,
-		[PBFT_SET_BATCH_MAX] = c->cfg.batch_max,
-		[PBFT_SET_BATCH_BYTES] = c->cfg.batch_bytes,
-		[PBFT_SET_INLINE_MAX] = c->cfg.inline_max,
-		[PBFT_SET_TIMEOUT] = c->cfg.t_base,
-		[PBFT_SET_TIMEOUT_MAX] = c->cfg.t_max,
-		[PBFT_SET_STATUS_INTERVAL] = c->cfg.t_status,
-		[PBFT_SET_HEARTBEAT] = c->cfg.t_heartbeat,
-		[PBFT_SET_CLOCK_SKEW] = c->cfg.clock_skew,
-		[PBFT_SET_RECOVERY] = r->recovery,
+	const struct {
+		enum pbft_setting index;
+		u64 value;
+	} all[] = {
+#include "core/base/settings.h"
+		{ PBFT_SET_REPLICAS, c->n },
+		{ PBFT_SET_CLIENTS, c->client_count },
+		{ PBFT_SET_MTU, r->mtu },
+		{ PBFT_SET_RECOVERY, r->recovery },
 	};
 	u64 replicas = r->replica_keys;
 	u32 i;
 
 	for (i = 0; i < c->n; i++)
 		replicas += pbft_weight_checksum(i, c->voters.weight[i]);
-	for (i = 0; i < PBFT_SETTINGS; i++)
-		m->setting[i] = cpu_to_le64(value[i]);
+	for (i = 0; i < ARRAY_SIZE(all); i++)
+		if (all[i].index != PBFT_SET_NONE)
+			m->setting[all[i].index] = cpu_to_le64(all[i].value);
 	m->own_key = cpu_to_le64(r->own_key);
 	m->replica_keys = cpu_to_le64(replicas);
 	m->client_keys = cpu_to_le64(r->client_keys);

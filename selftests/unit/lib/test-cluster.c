@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/config/cluster.h"
+#include "lib/config/setting.h"
 #include "lib/crypto/crypto.h"
 #include "../tap.h"
 
@@ -282,6 +282,63 @@ static void test_full(void)
 	free(again);
 }
 
+#define MEMBER(replica, sign, serial) "\n" replica "SignKey = @" #sign "\nSerial = " #serial "\n"
+
+/* The printed file is replicated state, so every release must print exactly these texts. */
+static const char printed_defaults[] =
+	"[Cluster]\nId = 0x0000000000000007\nEpoch = 1\nFaults = 1\nMac = siphash128\nMtu = 1400\n"
+	"CheckpointInterval = 64\nWindow = 256\nPipeline = 4\nBatchMax = 64\nBatchBytes = 32768\n"
+	"InlineMax = 1024\nTimeout = 1s\nTimeoutMax = 1min\nStatusInterval = 100ms\n"
+	"Heartbeat = 500ms\nClockSkew = 1min\nRecovery = 0\nReadOnly = no\n"
+	"\n" R0 "\n" R1 "\n" R2 "\n" R3;
+
+static const char printed_all[] =
+	"[Cluster]\nId = 0xfedcba9876543210\nEpoch = 3\nFaults = 1\nMac = hmac(sha256)\nMtu = 8000\n"
+	"CheckpointInterval = 16\nWindow = 64\nPipeline = 3\nBatchMax = 5\nBatchBytes = 4096\n"
+	"InlineMax = 100\nTimeout = 250ms\nTimeoutMax = 2min\nStatusInterval = 1500us\n"
+	"Heartbeat = 3s\nClockSkew = 0\nRecovery = 40min\nReadOnly = yes\nFaultModel = crash\n"
+	"Turn = 2\nStateFormat = 1\nOpenClients = yes\nEncrypt = yes\nVoters = 3\nApprovals = 1\n"
+	"ReplaceAfter = 5min\nChange = 6\nSerials = 9\n\n[Admin]\nId = 1\nSignKey = @z\n"
+	MEMBER(R0, p, 1) MEMBER(R1, q, 2) MEMBER(R2, r, 3) MEMBER(R3, s, 8)
+	"\n" C100 "Removed = 12\n";
+
+static void check_printed(const char *text, const char *printed, const char *what)
+{
+	char err[256], *wanted = expand(printed), *got = NULL;
+	struct pbft_cluster c;
+
+	if (!parse(&c, text, err, sizeof(err)))
+		got = pbft_cluster_text(&c);
+	if (!ok(got && !strcmp(got, wanted), "%s is printed as in all releases", what))
+		diag("%s", got ?: err);
+	pbft_cluster_free(&c);
+	free(wanted);
+	free(got);
+}
+
+static void test_settings(void)
+{
+	struct pbft_cluster old, new;
+	char err[256];
+
+	check_printed(HEAD REPLICAS, printed_defaults, "a minimal file");
+	check_printed(printed_all, printed_all, "a file with every setting");
+	parse(&old, HEAD REPLICAS, err, sizeof(err));
+	for_each_setting(k) {
+		if (k->flags & PBFT_SF_ADMIN)
+			continue;
+		new = old;
+		*((u8 *)&new + k->offset) ^= 2;
+		ok(pbft_cluster_check_reload(&old, &new, 0, err, sizeof(err)) == -EBUSY,
+		   "a reload cannot change %s", k->name);
+	}
+	new = old;
+	new.state_format = 1;
+	ok(!pbft_cluster_check_reload(&old, &new, 0, err, sizeof(err)),
+	   "a reload may add StateFormat with its default value");
+	pbft_cluster_free(&old);
+}
+
 /* Return the text of a cluster file with @n replicas and @m clients, all with distinct keys. */
 static char *big_file(u32 n, u32 m)
 {
@@ -417,6 +474,7 @@ int main(void)
 {
 	test_defaults();
 	test_full();
+	test_settings();
 	test_refusals();
 	test_limits();
 	test_load();

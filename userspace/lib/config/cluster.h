@@ -5,28 +5,7 @@
  *
  *	[Cluster]
  *	Id = 0x1f2e3d4c5b6a7988		# 64 bits, not 0
- *	Epoch = 1			# default 1
- *	FaultModel = byzantine		# or crash
- *	Faults = 1			# default (n - 1) / 3
- *	Mac = siphash128		# default; or a MAC of the kernel's crypto API
- *	Encrypt = no			# yes: every datagram is encrypted
- *	Mtu = 1400			# bytes of UDP payload
- *	CheckpointInterval = 64
- *	Window = 256
- *	Pipeline = 4
- *	BatchMax = 64
- *	BatchBytes = 32768
- *	InlineMax = 1024
- *	Timeout = 1s			# ns, us, ms, s, min
- *	TimeoutMax = 60s
- *	StatusInterval = 100ms
- *	Heartbeat = 500ms
- *	ClockSkew = 60s			# 0: no limit
- *	Recovery = 0			# interval of proactive recovery; 0: never
- *	ReadOnly = no			# yes: reads are answered without being ordered
- *	Turn = 0			# checkpoint intervals until the next replica proposes
- *	StateFormat = 1			# 2 makes the cost of a write independent of the size
- *	OpenClients = no		# yes: clients that nobody has registered are served
+ *	Timeout = 1s			# core/base/settings.h lists the keys
  *
  *	[Replica]			# one section for each replica, with ids 0..n-1
  *	Id = 0

@@ -2,39 +2,7 @@
 /* Checks that a reloaded cluster file changes no setting that is fixed while a replica is up. */
 #include <errno.h>
 
-#include "cluster.h"
-
-/*
- * The settings that are fixed while a replica is up. Their names and order match the module's, so
- * that both report the same error.
- */
-static const struct {
-	const char *name;
-	size_t offset, size;
-} fixed[] = {
-#define FIXED(field, name) \
-	{ name, offsetof(struct pbft_cluster, field), sizeof(((struct pbft_cluster *)0)->field) }
-	FIXED(cfg.f, "the number of faults"),
-	FIXED(mtu, "the MTU"),
-	FIXED(cfg.k, "the checkpoint interval"),
-	FIXED(cfg.l, "the window"),
-	FIXED(cfg.pipeline, "the pipeline"),
-	FIXED(cfg.batch_max, "the batch limit"),
-	FIXED(cfg.batch_bytes, "the batch size"),
-	FIXED(cfg.inline_max, "the inline limit"),
-	FIXED(cfg.t_base, "the timeout"),
-	FIXED(cfg.t_max, "the largest timeout"),
-	FIXED(cfg.t_status, "the status interval"),
-	FIXED(cfg.t_heartbeat, "the heartbeat"),
-	FIXED(cfg.clock_skew, "the clock skew"),
-	FIXED(recovery, "the recovery interval"),
-	FIXED(cfg.read_only, "the read-only path"),
-	FIXED(cfg.turn, "the turn"),
-	FIXED(cfg.crash_only, "the fault model"),
-	FIXED(cfg.weight, "the weights"),
-	FIXED(open_clients, "OpenClients"),
-	FIXED(n_replicas, "the number of replicas"),
-};
+#include "setting.h"
 
 /*
  * Return the first replica whose pairwise keys differ between @old and @new, or n_replicas if there
@@ -70,10 +38,19 @@ int pbft_cluster_check_reload(const struct pbft_cluster *old, const struct pbft_
 		snprintf(keys, sizeof(keys), "replica %u: its keys", other);
 		return refuse(keys, err, errlen);
 	}
-	for (size_t i = 0; i < ARRAY_SIZE(fixed); i++)
-		if (memcmp((const char *)old + fixed[i].offset,
-			   (const char *)new + fixed[i].offset, fixed[i].size))
-			return refuse(fixed[i].name, err, errlen);
+	for_each_setting(k) {
+		if (k->flags & PBFT_SF_ADMIN || pbft_setting_is_same(k, old, new))
+			continue;
+		if (k->kind != PBFT_VALUE_FORMAT)
+			return refuse(k->description, err, errlen);
+		snprintf(err, errlen, "%s cannot change in an existing cluster: use pbftd --migrate",
+			 k->description);
+		return -EBUSY;
+	}
+	if (memcmp(old->cfg.weight, new->cfg.weight, sizeof(old->cfg.weight)))
+		return refuse("the weights", err, errlen);
+	if (old->n_replicas != new->n_replicas)
+		return refuse("the number of replicas", err, errlen);
 	if (!pbft_same_endpoint(a, b))
 		return refuse("our own endpoint", err, errlen);
 	return 0;

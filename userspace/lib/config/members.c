@@ -2,8 +2,8 @@
 /* Additional checks and implicit clients for a cluster file with [Admin] or OpenClients. */
 #include <errno.h>
 
-#include "cluster.h"
 #include "lib/crypto/crypto.h"
+#include "setting.h"
 
 #define wrong(...)	(snprintf(err, errlen, __VA_ARGS__), -EINVAL)
 
@@ -11,8 +11,11 @@ static const u8 no_key[32];
 
 static int check_fixed(const struct pbft_cluster *c, char *err, size_t errlen)
 {
-	if (c->n_standbys || c->approvals || c->replace_after || c->change || c->serials)
-		return wrong("Voters, Approvals, ReplaceAfter, Change and Serials need an [Admin] section");
+	const struct pbft_setting_info *voters = pbft_setting_by_name("Voters");
+
+	for_each_setting(k)
+		if (k->flags & PBFT_SF_ADMIN && (k == voters ? c->n_standbys : pbft_setting_value(k, c)))
+			return wrong("%s needs an [Admin] section", k->name);
 	for (u32 i = 0; i < c->n_clients; i++)
 		if (c->clients[i].removed)
 			return wrong("client %u: Removed needs an [Admin] section", c->clients[i].id);

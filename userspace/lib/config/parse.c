@@ -16,6 +16,7 @@
 #include "lib/crypto/crypto.h"
 #include "faults_text.h"
 #include "parser.h"
+#include "setting.h"
 #include "lib/util/text.h"
 
 #define BLANKS		" \t\n\v\f\r"
@@ -29,77 +30,49 @@ static const char *const section_names[] = {
 
 /* ---- keys --------------------------------------------------------------- */
 
-enum kind {
-	KIND_U32,
-	KIND_U64,
-	KIND_TIME,
-	KIND_SWITCH,
-	KIND_MODEL,
-	KIND_WEIGHT,
-	KIND_FORMAT,
-	KIND_MAC,
+/* The kinds of values that only a node's section has. They continue enum pbft_value_kind. */
+enum {
+	KIND_WEIGHT = PBFT_VALUE_MAC + 1,
 	KIND_PUBLIC_KEY,
 	KIND_ENDPOINT,
 };
 
 struct key {
 	const char *name;
-	enum kind kind;
+	u32 kind;
 	size_t offset;		/* of the value's field in struct pbft_cluster or struct entry */
 	bool required;
 };
 
-#define CFG(field) offsetof(struct pbft_cluster, cfg.field)
 #define NODE(field) offsetof(struct entry, node.field)
+/* The cluster's id is the only required key of [Cluster]. */
+#define HOST(name, kind, field, ...) \
+	{ name, PBFT_VALUE_##kind, offsetof(struct pbft_cluster, field), \
+	  PBFT_VALUE_##kind == PBFT_VALUE_ID },
+#define CORE(name, kind, field, ...) HOST(name, kind, cfg.field)
+#define DAEMON HOST
 
 static const struct key cluster_keys[] = {
-	{ "Id", KIND_U64, CFG(cluster), true },
-	{ "Epoch", KIND_U32, CFG(epoch), false },
-	{ "FaultModel", KIND_MODEL, CFG(crash_only), false },
-	{ "Faults", KIND_U32, CFG(f), false },
-	{ "Mac", KIND_MAC, offsetof(struct pbft_cluster, mac), false },
-	{ "Encrypt", KIND_SWITCH, offsetof(struct pbft_cluster, encrypt), false },
-	{ "Mtu", KIND_U32, offsetof(struct pbft_cluster, mtu), false },
-	{ "CheckpointInterval", KIND_U32, CFG(k), false },
-	{ "Window", KIND_U32, CFG(l), false },
-	{ "Pipeline", KIND_U32, CFG(pipeline), false },
-	{ "BatchMax", KIND_U32, CFG(batch_max), false },
-	{ "BatchBytes", KIND_U32, CFG(batch_bytes), false },
-	{ "InlineMax", KIND_U32, CFG(inline_max), false },
-	{ "Timeout", KIND_TIME, CFG(t_base), false },
-	{ "TimeoutMax", KIND_TIME, CFG(t_max), false },
-	{ "StatusInterval", KIND_TIME, CFG(t_status), false },
-	{ "Heartbeat", KIND_TIME, CFG(t_heartbeat), false },
-	{ "ClockSkew", KIND_TIME, CFG(clock_skew), false },
-	{ "Recovery", KIND_TIME, offsetof(struct pbft_cluster, recovery), false },
-	{ "ReadOnly", KIND_SWITCH, CFG(read_only), false },
-	{ "Turn", KIND_U32, CFG(turn), false },
-	{ "OpenClients", KIND_SWITCH, offsetof(struct pbft_cluster, open_clients), false },
-	{ "StateFormat", KIND_FORMAT, offsetof(struct pbft_cluster, state_format), false },
-	{ "Voters", KIND_U32, CFG(n), false },
-	{ "Approvals", KIND_U32, offsetof(struct pbft_cluster, approvals), false },
-	{ "ReplaceAfter", KIND_TIME, offsetof(struct pbft_cluster, replace_after), false },
-	{ "Change", KIND_U32, offsetof(struct pbft_cluster, change), false },
-	{ "Serials", KIND_U32, offsetof(struct pbft_cluster, serials), false },
+#include "core/base/settings.h"
 };
 
 static const struct key replica_keys[] = {
-	{ "Id", KIND_U32, NODE(id), true },
+	{ "Id", PBFT_VALUE_NUMBER, NODE(id), true },
 	{ "PublicKey", KIND_PUBLIC_KEY, NODE(public_key), true },
 	{ "Endpoint", KIND_ENDPOINT, NODE(endpoint), true },
 	{ "Weight", KIND_WEIGHT, offsetof(struct entry, weight), false },
 	{ "SignKey", KIND_PUBLIC_KEY, NODE(sign_key), false },
-	{ "Serial", KIND_U32, NODE(serial), false },
+	{ "Serial", PBFT_VALUE_NUMBER, NODE(serial), false },
 };
 
 static const struct key client_keys[] = {
-	{ "Id", KIND_U32, NODE(id), true },
+	{ "Id", PBFT_VALUE_NUMBER, NODE(id), true },
 	{ "PublicKey", KIND_PUBLIC_KEY, NODE(public_key), true },
-	{ "Removed", KIND_U64, NODE(removed), false },
+	{ "Removed", PBFT_VALUE_ID, NODE(removed), false },
 };
 
 static const struct key admin_keys[] = {
-	{ "Id", KIND_U32, NODE(id), true },
+	{ "Id", PBFT_VALUE_NUMBER, NODE(id), true },
 	{ "SignKey", KIND_PUBLIC_KEY, NODE(sign_key), true },
 };
 
@@ -178,28 +151,28 @@ static int set_value(struct parser *p, const struct key *k, void *base,
 	u64 v;
 
 	switch (k->kind) {
-	case KIND_U32:
+	case PBFT_VALUE_NUMBER:
 		if (!pbft_number_from_text(&v, value, U32_MAX))
 			return fail(p, p->line, -EINVAL,
 				    "%s = %s: not a number of at most 32 bits",
 				    k->name, value);
 		*(u32 *)field = v;
 		return 0;
-	case KIND_U64:
+	case PBFT_VALUE_ID:
 		if (!pbft_number_from_text(field, value, U64_MAX))
 			return fail(p, p->line, -EINVAL,
 				    "%s = %s: not a number of at most 64 bits",
 				    k->name, value);
 		return 0;
-	case KIND_TIME:
+	case PBFT_VALUE_TIME:
 		if (!pbft_time_from_text(field, value))
 			return fail(p, p->line, -EINVAL,
 				    "%s = %s: not a time such as 500ms (ns, us, ms, s, min)",
 				    k->name, value);
 		return 0;
-	case KIND_SWITCH:
+	case PBFT_VALUE_SWITCH:
 		return set_choice(p, k, field, value, (const char *const []){ "no", "yes" });
-	case KIND_MODEL:
+	case PBFT_VALUE_MODEL:
 		return set_choice(p, k, field, value, pbft_fault_models);
 	case KIND_WEIGHT:
 		if (!pbft_number_from_text(&v, value, PBFT_WEIGHT_MAX) || !v)
@@ -207,12 +180,12 @@ static int set_value(struct parser *p, const struct key *k, void *base,
 				    value, PBFT_WEIGHT_MAX);
 		*(u32 *)field = v;
 		return 0;
-	case KIND_FORMAT:
+	case PBFT_VALUE_FORMAT:
 		if (strcmp(value, "1") && strcmp(value, "2"))
 			return fail(p, p->line, -EINVAL, "%s = %s: neither 1 nor 2", k->name, value);
 		*(u32 *)field = value[0] - '0';
 		return 0;
-	case KIND_MAC:
+	case PBFT_VALUE_MAC:
 		return set_mac(p, field, value);
 	case KIND_PUBLIC_KEY:
 		return set_public_key(p, k->name, field, value);
@@ -255,19 +228,19 @@ static int on_key(void *user, const char *section, const char *name,
 		return 0;
 	}
 	k = &tables[p->section].keys[i];
-	if (p->seen & (1u << i)) {
+	if (p->seen & BIT_ULL(i)) {
 		fail(p, p->line, -EINVAL, "%s appears twice in this [%s]", name,
 		     section_names[p->section]);
 		return 0;
 	}
-	p->seen |= 1u << i;
+	p->seen |= BIT_ULL(i);
 	if (!*value) {
 		fail(p, p->line, -EINVAL, "%s has no value", name);
 		return 0;
 	}
 	if (p->section != SEC_CLUSTER)
 		base = &p->entries[p->n_entries - 1];
-	else if (k->offset == CFG(f))
+	else if (k->offset == offsetof(struct pbft_cluster, cfg.f))
 		p->faults_set = true;
 	return !set_value(p, k, base, value);
 }
@@ -306,7 +279,7 @@ static int section_end(struct parser *p)
 	if (s == SEC_NONE)
 		return 0;
 	for (size_t i = 0; i < tables[s].count; i++)
-		if (tables[s].keys[i].required && !(p->seen & (1u << i)))
+		if (tables[s].keys[i].required && !(p->seen & BIT_ULL(i)))
 			return fail(p, p->section_line, -EINVAL,
 				    "this [%s] has no %s", section_names[s],
 				    tables[s].keys[i].name);

@@ -34,7 +34,7 @@ struct parser {
 	enum section section;
 	u32 section_line;
 	u32 cluster_line;	/* line number of [Cluster]; 0: not seen yet */
-	u32 seen;		/* bitmap of the keys seen in this section, by index in its table */
+	u64 seen;		/* bitmap of the keys seen in this section, by index in its table */
 	bool faults_set;
 
 	struct entry *entries;

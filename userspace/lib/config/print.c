@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cluster.h"
 #include "lib/crypto/crypto.h"
+#include "setting.h"
 
 const char *pbft_replicas_to_text(char text[PBFT_REPLICAS_TEXT_LEN], u64 set)
 {
@@ -18,14 +18,6 @@ const char *pbft_replicas_to_text(char text[PBFT_REPLICAS_TEXT_LEN], u64 set)
 		before = hweight64(set) == 2 ? " and " : ", ";
 	}
 	return text;
-}
-
-static void print_time(FILE *f, const char *key, u64 ns)
-{
-	char text[PBFT_TIME_TEXT_LEN];
-
-	pbft_time_to_text(text, ns);
-	fprintf(f, "%s = %s\n", key, text);
 }
 
 static void print_node(FILE *f, const char *section, const struct pbft_node *n)
@@ -50,9 +42,6 @@ static void print_sign_key(FILE *f, const struct pbft_node *n)
 
 static void print_admins(FILE *f, const struct pbft_cluster *c)
 {
-	fprintf(f, "Voters = %u\nApprovals = %u\n", c->n_replicas, c->approvals);
-	print_time(f, "ReplaceAfter", c->replace_after);
-	fprintf(f, "Change = %u\nSerials = %u\n", c->change, c->serials);
 	for (u32 i = 0; i < c->n_admins; i++) {
 		fprintf(f, "\n[Admin]\nId = %u\n", c->admins[i].id);
 		print_sign_key(f, &c->admins[i]);
@@ -81,33 +70,14 @@ static void print_nodes(FILE *f, const struct pbft_cluster *c)
 
 void pbft_cluster_print(FILE *f, const struct pbft_cluster *c)
 {
-	const struct pbft_config *cfg = &c->cfg;
+	char text[PBFT_VALUE_TEXT_LEN];
 
-	fprintf(f, "[Cluster]\nId = 0x%016" PRIx64 "\nEpoch = %u\nFaults = %u\n",
-		cfg->cluster, cfg->epoch, cfg->f);
-	fprintf(f, "Mac = %s\nMtu = %u\nCheckpointInterval = %u\nWindow = %u\n",
-		c->mac, c->mtu, cfg->k, cfg->l);
-	fprintf(f, "Pipeline = %u\nBatchMax = %u\nBatchBytes = %u\nInlineMax = %u\n",
-		cfg->pipeline, cfg->batch_max, cfg->batch_bytes, cfg->inline_max);
-	print_time(f, "Timeout", cfg->t_base);
-	print_time(f, "TimeoutMax", cfg->t_max);
-	print_time(f, "StatusInterval", cfg->t_status);
-	print_time(f, "Heartbeat", cfg->t_heartbeat);
-	print_time(f, "ClockSkew", cfg->clock_skew);
-	print_time(f, "Recovery", c->recovery);
-	fprintf(f, "ReadOnly = %s\n", cfg->read_only ? "yes" : "no");
-	if (cfg->crash_only)
-		fputs("FaultModel = crash\n", f);
-	if (cfg->turn)
-		fprintf(f, "Turn = %u\n", cfg->turn);
-	if (c->state_format)
-		fprintf(f, "StateFormat = %u\n", c->state_format);
-	if (c->open_clients)
-		fputs("OpenClients = yes\n", f);
-	if (c->encrypt)
-		fputs("Encrypt = yes\n", f);
-	if (c->n_admins)
-		print_admins(f, c);
+	fputs("[Cluster]\n", f);
+	for_each_setting(k)
+		if ((!(k->flags & PBFT_SF_ADMIN) || c->n_admins) &&
+		    (!(k->flags & PBFT_SF_IF_SET) || pbft_setting_value(k, c)))
+			fprintf(f, "%s = %s\n", k->name, pbft_setting_text(text, k, c));
+	print_admins(f, c);
 	print_nodes(f, c);
 }
 

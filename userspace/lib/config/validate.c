@@ -165,6 +165,8 @@ static int take_nodes(struct parser *p)
 {
 	struct pbft_cluster *c = p->c;
 
+	c->cfg.n = c->n_replicas;	/* the setting Voters */
+	c->n_replicas = 0;
 	while (c->n_replicas < p->n_entries && p->entries[c->n_replicas].is == SEC_REPLICA)
 		c->n_replicas++;
 	c->n_clients = p->n_entries - c->n_replicas;

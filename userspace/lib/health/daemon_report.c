@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
+#include <fcntl.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "daemon_report.h"
 
@@ -11,6 +13,35 @@ socklen_t pbft_daemon_socket(struct sockaddr_un *addr, const struct pbft_cluster
 	return offsetof(struct sockaddr_un, sun_path) + 1 +
 	       sprintf(addr->sun_path + 1, "pbftd/%llx/%u/%llx", (unsigned long long)c->cfg.cluster,
 		       self, (unsigned long long)key);
+}
+
+int pbft_daemon_connect(const struct pbft_cluster *c, u32 self)
+{
+	const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	struct sockaddr_un addr;
+	const socklen_t len = pbft_daemon_socket(&addr, c, self);
+
+	if (fd < 0 || !connect(fd, (void *)&addr, len))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+struct pbft_daemon_health *pbft_daemon_health_fetch(const struct pbft_cluster *c, u32 self)
+{
+	const struct timeval timeout = { .tv_sec = 2 };
+	struct pbft_daemon_health *s = malloc(sizeof(*s));
+	const int fd = pbft_daemon_connect(c, self);
+	const bool got = s && fd >= 0 && !fcntl(fd, F_SETFL, 0) &&
+			 !setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) &&
+			 recv(fd, s, sizeof(*s), MSG_WAITALL) == sizeof(*s);
+
+	if (fd >= 0)
+		close(fd);
+	if (got && s->size == sizeof(*s) && s->voters == c->n_replicas && s->members <= PBFT_N_MAX)
+		return s;
+	free(s);
+	return NULL;
 }
 
 static u64 digest_at(const struct pbft_daemon_report *r, u64 seq)

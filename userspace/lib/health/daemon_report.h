@@ -35,6 +35,9 @@
 #define PBFT_DF_STORE_FULL	(1u << 14)
 /* net.core.rmem_max or wmem_max has limited the socket buffers of the userspace replica. */
 #define PBFT_DF_SHORT_BUFFERS	(1u << 15)
+/* The StateFormat of the cluster file with which the daemon started. Netlink does not carry it. */
+#define PBFT_DF_FORMAT_1	(1u << 16)
+#define PBFT_DF_FORMAT_2	(1u << 17)
 
 /* This file in the database directory holds the error with which the daemon last exited. */
 #define PBFT_LAST_ERROR_FILE	"last-error"
@@ -102,6 +105,10 @@ struct pbft_daemon_health {
  * the kernel module.
  */
 socklen_t pbft_daemon_socket(struct sockaddr_un *addr, const struct pbft_cluster *c, u32 self);
+/* Connect to that socket, which makes the daemon ask its peers for reports. Return it, or -1. */
+int pbft_daemon_connect(const struct pbft_cluster *c, u32 self);
+/* Return the reports that the daemon has, which the caller frees, or NULL if it sends none. */
+struct pbft_daemon_health *pbft_daemon_health_fetch(const struct pbft_cluster *c, u32 self);
 
 /* The voters, grouped by their state digest at checkpoint @seq. */
 struct pbft_states {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Analyzes the REPORTs of a health query: which replicas take part, and whether that is enough. */
+#include "lib/config/setting.h"
 #include "query.h"
 
 u64 pbft_health_answered(const struct pbft_health_query *s)
@@ -84,25 +85,17 @@ bool pbft_setting_may_differ(enum pbft_setting which)
 
 const char *pbft_setting_name(enum pbft_setting which)
 {
-	static const char *const names[PBFT_SETTINGS] = {
-		[PBFT_SET_FAULTS] = "Faults",
-		[PBFT_SET_MTU] = "Mtu",
-		[PBFT_SET_CHECKPOINT_INTERVAL] = "CheckpointInterval",
-		[PBFT_SET_WINDOW] = "Window",
-		[PBFT_SET_READ_ONLY] = "ReadOnly",
-		[PBFT_SET_PIPELINE] = "Pipeline",
-		[PBFT_SET_BATCH_MAX] = "BatchMax",
-		[PBFT_SET_BATCH_BYTES] = "BatchBytes",
-		[PBFT_SET_INLINE_MAX] = "InlineMax",
-		[PBFT_SET_TIMEOUT] = "Timeout",
-		[PBFT_SET_TIMEOUT_MAX] = "TimeoutMax",
-		[PBFT_SET_STATUS_INTERVAL] = "StatusInterval",
-		[PBFT_SET_HEARTBEAT] = "Heartbeat",
-		[PBFT_SET_CLOCK_SKEW] = "ClockSkew",
-		[PBFT_SET_RECOVERY] = "Recovery",
-	};
+	const struct pbft_setting_info *k = pbft_setting_by_index(which);
 
-	return names[which];
+	return k ? k->name : NULL;
+}
+
+const char *pbft_reported_text(char *text, const struct pbft_health_query *s, u32 id,
+			       enum pbft_setting which)
+{
+	const struct pbft_setting_info *k = pbft_setting_by_index(which);
+
+	return pbft_value_text(text, k ? k->kind : PBFT_VALUE_NUMBER, REPORTED(s, id, setting[which]));
 }
 
 const char *pbft_health_text(char *out, const char *text, size_t size)

@@ -100,6 +100,9 @@ bool pbft_health_progressing(const struct pbft_health_query *s, u32 id);
 bool pbft_setting_may_differ(enum pbft_setting which);
 /* Return the setting's key in the cluster file, or NULL for the numbers of replicas and clients. */
 const char *pbft_setting_name(enum pbft_setting which);
+/* Format a setting of replica @id as in the cluster file. @text has PBFT_TIME_TEXT_LEN bytes. */
+const char *pbft_reported_text(char *text, const struct pbft_health_query *s, u32 id,
+			       enum pbft_setting which);
 /*
  * Copy a string from a REPORT to @out, with '?' for each unprintable byte. @out must hold @size + 1
  * bytes. Return @out.

@@ -10,6 +10,7 @@
 
 #include "core/base/epoch.h"
 #include "change.h"
+#include "lib/config/setting.h"
 
 /*
  * An epoch must end at a sequence number that is a multiple of both the old and the new checkpoint
@@ -285,19 +286,25 @@ static bool is_setting(const char *word, const char *name)
 	return !strncmp(word, name, strlen(name)) && word[strlen(name)] == '=';
 }
 
+/* Return the key that @word, of the form KEY=VALUE, sets if it has @flag, and otherwise NULL. */
+static const struct pbft_setting_info *flagged_setting(const char *word, u32 flag)
+{
+	for_each_setting(k)
+		if (k->flags & flag && is_setting(word, k->name))
+			return k;
+	return NULL;
+}
+
 static int step_set(struct draft *d, const char *const *arg)
 {
-	static const char *const follow[] = {
-		"Id", "Epoch", "Voters", "Change", "Serials", "StateFormat",
-	};
+	const struct pbft_setting_info *refused = flagged_setting(arg[0], PBFT_SF_NO_STEP);
 	const char *value = strchr(arg[0], '=');
 	char name[32];
 
 	if (!value)
 		return pbft_refusal(d->why, "the step \"set\" takes KEY=VALUE, such as Window=128");
-	for (size_t i = 0; i < ARRAY_SIZE(follow); i++)
-		if (is_setting(arg[0], follow[i]))
-			return pbft_refusal(d->why, "%s cannot be set with the step \"set\"", follow[i]);
+	if (refused)
+		return pbft_refusal(d->why, "%s cannot be set with the step \"set\"", refused->name);
 	snprintf(name, sizeof(name), "%.*s", (int)(value - arg[0]), arg[0]);
 	d->faults_set |= is_setting(arg[0], "Faults");
 	return pbft_cluster_set(d->c, name, value + 1, d->why, PBFT_REFUSAL_MAX);
@@ -401,8 +408,8 @@ static const struct rule *rule_of(const struct pbft_step *step)
 static bool needs_epoch(const struct pbft_step *step)
 {
 	if (rule_of(step)->take == step_set)
-		return !is_setting(step->arg[0], "Approvals") &&
-		       !is_setting(step->arg[0], "ReplaceAfter");
+		return !flagged_setting(step->arg[0], PBFT_SF_ADMIN) ||
+		       flagged_setting(step->arg[0], PBFT_SF_NO_STEP);
 	return rule_of(step)->new_epoch;
 }
 

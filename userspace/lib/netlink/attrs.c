@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "core/base/setting_kinds.h"
 #include "lib/config/resolve.h"
 #include "priv.h"
 
@@ -24,9 +25,6 @@ struct field {
 #define STATUS(attr, kind, member) { attr, kind, \
 	sizeof(((struct pbft_nl_status *)0)->member), \
 	offsetof(struct pbft_nl_status, member) }
-#define CLUSTER(attr, kind, member) { attr, kind, \
-	sizeof(((struct pbft_cluster *)0)->member), \
-	offsetof(struct pbft_cluster, member) }
 #define INSTANCE(attr, kind, member) { attr, kind, \
 	sizeof(((struct pbft_nl_instance *)0)->member), \
 	offsetof(struct pbft_nl_instance, member) }
@@ -56,33 +54,17 @@ static const struct field status_fields[] = {
 	STATUS(PBFT_A_DIFFERS, F_STRING, differs),
 };
 
+#define CLUSTER(attr, kind, member) { attr, kind, \
+	sizeof(((struct pbft_cluster *)0)->member), \
+	offsetof(struct pbft_cluster, member) }
+#define HOST(key, kind, member, flags, json, description, attr, report) \
+	CLUSTER(attr, PBFT_VALUE_##kind == PBFT_VALUE_MAC ? F_STRING : F_BYTES, member),
+#define CORE(key, kind, member, ...) HOST(key, kind, cfg.member, __VA_ARGS__)
+#define DAEMON(...)
+
 static const struct field cluster_fields[] = {
-	CLUSTER(PBFT_A_CLUSTER, F_U64, cfg.cluster),
-	CLUSTER(PBFT_A_EPOCH, F_U32, cfg.epoch),
-	CLUSTER(PBFT_A_FAULTS, F_U32, cfg.f),
-	CLUSTER(PBFT_A_MAC, F_STRING, mac),
-	CLUSTER(PBFT_A_MTU, F_U32, mtu),
-	CLUSTER(PBFT_A_CHECKPOINT_INTERVAL, F_U32, cfg.k),
-	CLUSTER(PBFT_A_WINDOW, F_U32, cfg.l),
-	CLUSTER(PBFT_A_PIPELINE, F_U32, cfg.pipeline),
-	CLUSTER(PBFT_A_BATCH_MAX, F_U32, cfg.batch_max),
-	CLUSTER(PBFT_A_BATCH_BYTES, F_U32, cfg.batch_bytes),
-	CLUSTER(PBFT_A_INLINE_MAX, F_U32, cfg.inline_max),
-	CLUSTER(PBFT_A_TIMEOUT, F_U64, cfg.t_base),
-	CLUSTER(PBFT_A_TIMEOUT_MAX, F_U64, cfg.t_max),
-	CLUSTER(PBFT_A_STATUS_INTERVAL, F_U64, cfg.t_status),
-	CLUSTER(PBFT_A_HEARTBEAT, F_U64, cfg.t_heartbeat),
-	CLUSTER(PBFT_A_CLOCK_SKEW, F_U64, cfg.clock_skew),
-	/*
-	 * Later releases added the following attributes, in this order. For each, the value 0
-	 * selects the behaviour of a release that lacks it.
-	 */
-	CLUSTER(PBFT_A_RECOVERY_INTERVAL, F_U64, recovery),
-	CLUSTER(PBFT_A_READ_ONLY, F_U32, cfg.read_only),
-	CLUSTER(PBFT_A_TURN, F_U32, cfg.turn),
-	CLUSTER(PBFT_A_CRASH_ONLY, F_U32, cfg.crash_only),
+#include "core/base/settings.h"
 	CLUSTER(PBFT_A_WEIGHTS, F_BYTES, cfg.weight),
-	CLUSTER(PBFT_A_ENCRYPT, F_U32, encrypt),
 };
 
 static const struct field instance_fields[] = {
@@ -254,13 +236,15 @@ static int put_replicas(struct nl_msg *msg, const struct pbft_nl_setup *s)
 }
 
 int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s,
-		      size_t without)
+		      u16 last)
 {
 	const struct pbft_cluster *c = s->cluster;
 	int rc;
 
 	rc = nla_put_string(msg, PBFT_A_NAME, name);
-	rc |= put_fields(msg, cluster_fields, ARRAY_SIZE(cluster_fields) - without, c);
+	for (size_t i = 0; i < ARRAY_SIZE(cluster_fields); i++)
+		if (cluster_fields[i].attr <= last)
+			rc |= field_put(msg, &cluster_fields[i], c);
 	rc |= nla_put_u32(msg, PBFT_A_SELF, s->self);
 	rc |= nla_put_u32(msg, PBFT_A_SERVICE, s->service);
 	if (s->service == PBFT_SERVICE_NULL)
@@ -274,12 +258,18 @@ int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl
 	return rc;
 }
 
-bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without)
+u16 pbft_nl_omit_newest(const struct pbft_cluster *c, u16 last)
 {
-	const struct field *f = &cluster_fields[ARRAY_SIZE(cluster_fields) - without];
 	static const u8 zero[sizeof(c->cfg.weight)];
+	const struct field *f = cluster_fields;
 
-	return f->attr > PBFT_A_CLOCK_SKEW && !memcmp((const char *)c + f->offset, zero, f->size);
+	for (size_t i = 0; i < ARRAY_SIZE(cluster_fields); i++)
+		if (cluster_fields[i].attr <= last && cluster_fields[i].attr > f->attr)
+			f = &cluster_fields[i];
+	/* The first release had all attributes up to PBFT_A_CLOCK_SKEW. */
+	if (f->attr <= PBFT_A_CLOCK_SKEW || memcmp((const char *)c + f->offset, zero, f->size))
+		return 0;
+	return f->attr - 1;
 }
 
 int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st)

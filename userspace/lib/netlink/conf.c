@@ -6,7 +6,7 @@
 #include "priv.h"
 
 static int set(struct pbft_nl *nl, const char *name,
-	       const struct pbft_nl_setup *setup, size_t without)
+	       const struct pbft_nl_setup *setup, u16 last)
 {
 	size_t nodes = setup->cluster->n_replicas + setup->cluster->n_clients;
 	struct nl_msg *msg;
@@ -16,7 +16,7 @@ static int set(struct pbft_nl *nl, const char *name,
 			  4096 + strlen(name) + 128 * nodes);
 	if (!msg)
 		return -ENOMEM;
-	if (pbft_nl_setup_put(msg, name, setup, without)) {
+	if (pbft_nl_setup_put(msg, name, setup, last)) {
 		explicit_bzero(nlmsg_hdr(msg), nlmsg_hdr(msg)->nlmsg_len);
 		nlmsg_free(msg);
 		return pbft_nl_fail(nl, -EMSGSIZE,
@@ -42,7 +42,7 @@ int pbft_nl_set(struct pbft_nl *nl, const char *name,
 {
 	struct pbft_nl_instance *in = NULL;
 	struct pbft_nl_setup s = *setup;
-	size_t without = 0;
+	u16 last = PBFT_A_MAX;
 	int rc;
 
 	if (nl->control)
@@ -50,11 +50,11 @@ int pbft_nl_set(struct pbft_nl *nl, const char *name,
 	if (has_host_names(s.cluster) && !pbft_nl_get(nl, name, &in) && in &&
 	    in->st.state != PBFT_STATE_DOWN)
 		s.running = &in->cluster;
-	rc = set(nl, name, &s, without);
+	rc = set(nl, name, &s, last);
 	/* An older module rejects the whole message, so retry without the newest attributes. */
 	while (rc == -EINVAL && strstr(nl->error, "Unknown attribute type") &&
-	       pbft_nl_may_omit(s.cluster, ++without))
-		rc = set(nl, name, &s, without);
+	       (last = pbft_nl_omit_newest(s.cluster, last)))
+		rc = set(nl, name, &s, last);
 	pbft_nl_instance_free(in);
 	return rc;
 }

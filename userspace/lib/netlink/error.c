@@ -23,32 +23,17 @@ const char *pbft_nl_plain_error(int err)
 	}
 }
 
+#define CORE(key, kind, field, flags, json, description, attr, report) \
+	[attr] = key,
+#define HOST CORE
+#define DAEMON(...)
+
 static const char *const attr_names[PBFT_A_MAX + 1] = {
+#include "core/base/settings.h"
 	[PBFT_A_NAME] = "the name",
-	[PBFT_A_CLUSTER] = "Id",
-	[PBFT_A_EPOCH] = "Epoch",
-	[PBFT_A_FAULTS] = "Faults",
 	[PBFT_A_SELF] = "the replica's own id",
 	[PBFT_A_PRIVATE_KEY] = "the private key",
-	[PBFT_A_MAC] = "Mac",
-	[PBFT_A_MTU] = "Mtu",
-	[PBFT_A_CHECKPOINT_INTERVAL] = "CheckpointInterval",
-	[PBFT_A_WINDOW] = "Window",
-	[PBFT_A_PIPELINE] = "Pipeline",
-	[PBFT_A_BATCH_MAX] = "BatchMax",
-	[PBFT_A_BATCH_BYTES] = "BatchBytes",
-	[PBFT_A_INLINE_MAX] = "InlineMax",
-	[PBFT_A_TIMEOUT] = "Timeout",
-	[PBFT_A_TIMEOUT_MAX] = "TimeoutMax",
-	[PBFT_A_STATUS_INTERVAL] = "StatusInterval",
-	[PBFT_A_HEARTBEAT] = "Heartbeat",
-	[PBFT_A_CLOCK_SKEW] = "ClockSkew",
-	[PBFT_A_RECOVERY_INTERVAL] = "Recovery",
-	[PBFT_A_READ_ONLY] = "ReadOnly",
-	[PBFT_A_TURN] = "Turn",
-	[PBFT_A_CRASH_ONLY] = "FaultModel",
 	[PBFT_A_WEIGHTS] = "Weight",
-	[PBFT_A_ENCRYPT] = "Encrypt",
 	[PBFT_A_REPLICA] = "a replica",
 	[PBFT_A_CLIENT] = "a client",
 	[PBFT_A_SERVICE] = "the service",

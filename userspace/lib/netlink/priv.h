@@ -113,11 +113,11 @@ bool pbft_nl_status_parse(struct pbft_nl_status *st, const struct nlmsghdr *nlh)
 int pbft_nl_instance_parse(struct pbft_nl_instance *in, const struct nlmsghdr *nlh);
 
 /*
- * Add the attributes of SET to @msg, omitting the @without newest cluster settings, which an older
- * module does not know. This and the next three functions return 0 if everything fits.
+ * Add the attributes of SET to @msg, omitting the cluster settings above the attribute @last, which
+ * an older module does not know. This and the next three functions return 0 if everything fits.
  */
 int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s,
-		      size_t without);
+		      u16 last);
 /*
  * For a userspace replica's replies: add to @msg the attributes of an EVENT, of a GET, or of a
  * SURVEY (the replicas' health reports), respectively.
@@ -126,13 +126,13 @@ int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s);
 /*
- * May PBFT_CMD_SET be retried with the newest cluster settings, @without of them, left out?
+ * Return the @last with which PBFT_CMD_SET may be retried, or 0 if it may not be.
  *
  * An older module rejects settings that it does not know, so each retry leaves out one more. That
  * is allowed only if the setting is 0 in @c, because the older module acts as if it were 0.
  * Settings that every module knows are never left out.
  */
-bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without);
+u16 pbft_nl_omit_newest(const struct pbft_cluster *c, u16 last);
 
 /* Copy the value of attribute @a. Return false if it has the wrong length. */
 bool pbft_nl_u32(const struct nlattr *a, u32 *v);

@@ -12,6 +12,7 @@
 
 #include "user.h"
 #include "control.h"
+#include "lib/config/setting.h"
 #include "lib/netlink/control_socket.h"
 #include "lib/netlink/priv.h"
 #include "lib/cli/default_paths.h"
@@ -136,7 +137,7 @@ static int set_cluster(struct pbft_control *c, struct pbft_cluster *wanted)
 	 */
 	if (self->host[0])
 		wanted->replicas[self->id] = *self;
-	pbft_cluster_find_relays(wanted);
+	pbft_cluster_inherit(wanted, c->u->cluster);
 	if (f)
 		pbft_cluster_print(f, wanted);
 	if (!f || fclose(f))

@@ -62,18 +62,6 @@ static void log_client(struct pbft_mismatch *m, const struct pbft_report *own, u
 
 /* ---- settings that differ between replicas ----------------------------------------- */
 
-static const char *value_text(char text[PBFT_TIME_TEXT_LEN], const struct pbft_health_query *s,
-			      u32 id, enum pbft_setting which)
-{
-	const u64 value = REPORTED(s, id, setting[which]);
-
-	if (which >= PBFT_SET_TIMEOUT)
-		pbft_time_to_text(text, value);
-	else
-		snprintf(text, PBFT_TIME_TEXT_LEN, "%llu", (unsigned long long)value);
-	return text;
-}
-
 /*
  * Log the settings in which replica @id differs from us. Log each only once per replica, because a
  * Byzantine replica could flood the log by changing its values.
@@ -90,8 +78,8 @@ static void log_settings(struct pbft_mismatch *m, const struct pbft_health_query
 		m->settings[id] |= BIT(i);
 		pbft_log(LOG_NOTICE,
 			 "replica %u has %s = %s, but this replica has %s: different values of this setting can cause needless view changes",
-			 id, pbft_setting_name(i), value_text(theirs, s, id, i),
-			 value_text(ours, s, s->self, i));
+			 id, pbft_setting_name(i), pbft_reported_text(theirs, s, id, i),
+			 pbft_reported_text(ours, s, s->self, i));
 	}
 }
 

@@ -296,6 +296,7 @@ static u32 replica_flags(const struct pbft_backend *b)
 void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u64 since, u64 now)
 {
 	const struct pbft_backend *b = c->manager->backend;
+	const struct pbft_cluster *file = c->manager->config.cluster;
 	const bool switched = c->store && c->store->service != c->store->opts.service;
 	const struct pbft_program *program = &c->program[switched];
 	const struct pbft_log_entry *logged = pbft_log_last();
@@ -311,6 +312,8 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 	};
 	r->flags = cpu_to_le32(c->file_flags | put_membership(c, r, now) | (b ? replica_flags(b) : 0) |
 			       (program->binary ? PBFT_DF_PROGRAM_BINARY : 0));
+	if (file)
+		r->flags |= cpu_to_le32(file->state_format == 2 ? PBFT_DF_FORMAT_2 : PBFT_DF_FORMAT_1);
 	if (c->store)
 		put_store(r, c->store);
 	else

@@ -8,6 +8,8 @@
 
 #include "lib/cli/default_paths.h"
 #include "lib/config/resolve.h"
+#include "lib/config/setting.h"
+#include "lib/health/daemon_report.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 static bool same_node(const struct pbft_node *a, const struct pbft_node *b)
@@ -56,33 +58,12 @@ static u32 diff_nodes(const char *what, const struct pbft_node *old, u32 n_old,
 
 static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
 {
-	/* Compare everything except the node lists, in printed form. */
-	struct pbft_cluster a = *old, b = *new;
-	char *x = NULL, *y = NULL;
-	size_t xl = 0, yl = 0;
-	u32 changes = 0;
-	FILE *f;
+	u32 changes = !!memcmp(old->cfg.weight, new->cfg.weight, sizeof(old->cfg.weight));
 
-	a.n_replicas = 0;
-	b.n_replicas = 0;
-	a.n_clients = 0;
-	b.n_clients = 0;
-	f = open_memstream(&x, &xl);
-	if (f) {
-		pbft_cluster_print(f, &a);
-		fclose(f);
-	}
-	f = open_memstream(&y, &yl);
-	if (f) {
-		pbft_cluster_print(f, &b);
-		fclose(f);
-	}
-	if (!x || !y || strcmp(x, y) || memcmp(a.cfg.weight, b.cfg.weight, sizeof(a.cfg.weight))) {
+	for_each_setting(k)
+		changes |= !(k->flags & PBFT_SF_ADMIN) && !pbft_setting_is_same(k, old, new);
+	if (changes)
 		puts(wants_json ? "{\"changed\":\"cluster\"}" : "~ cluster");
-		changes++;
-	}
-	free(x);
-	free(y);
 	return changes + diff_nodes("replica", old->replicas, old->n_replicas,
 				    new->replicas, new->n_replicas) +
 	       diff_nodes("client", old->clients, old->n_clients, new->clients,
@@ -110,6 +91,26 @@ static void to_addresses(const struct command *cmd, struct pbft_cluster *c,
 	}
 }
 
+/* Fill in what netlink does not tell about @in: from its daemon, or else from the new file @c. */
+static void complete(struct pbft_nl_instance *in, const struct pbft_cluster *c)
+{
+	struct pbft_daemon_health *s = pbft_daemon_health_fetch(&in->cluster, in->st.self);
+	const u32 flags = s ? le32_to_cpu(s->of[in->st.self].report.flags) : 0;
+
+	pbft_cluster_inherit(&in->cluster, c);
+	if (flags & (PBFT_DF_FORMAT_1 | PBFT_DF_FORMAT_2))
+		in->cluster.state_format = flags & PBFT_DF_FORMAT_2 ? 2 : 1;
+	free(s);
+}
+
+static bool daemon_setting_differs(const struct pbft_cluster *a, const struct pbft_cluster *b)
+{
+	for_each_setting(k)
+		if (!k->attr && !(k->flags & PBFT_SF_ADMIN) && !pbft_setting_is_same(k, a, b))
+			return true;
+	return false;
+}
+
 static int sync_to(const struct command *cmd, const char *name, struct pbft_cluster *c,
 		   bool dry_run, bool keep_listen)
 {
@@ -127,6 +128,7 @@ static int sync_to(const struct command *cmd, const char *name, struct pbft_clus
 		return rc;
 	}
 	to_addresses(cmd, c, in, keep_listen);
+	complete(in, c);
 	setup = (struct pbft_nl_setup){
 		.cluster = c,
 		.self = in->st.self,
@@ -141,9 +143,9 @@ static int sync_to(const struct command *cmd, const char *name, struct pbft_clus
 		/*
 		 * Normally the module checks whether the change is allowed. We must check it
 		 * ourselves in a dry run, which sends the module nothing. We must also do so if
-		 * OpenClients changes, because the module does not know that setting.
+		 * a setting changes that the module does not know.
 		 */
-		if ((dry_run || in->cluster.open_clients != c->open_clients) &&
+		if ((dry_run || daemon_setting_differs(&in->cluster, c)) &&
 		    in->st.state != PBFT_STATE_DOWN &&
 		    pbft_cluster_check_reload(&in->cluster, c, in->st.self, err, sizeof(err)))
 			rc = failed(cmd, "%s: %s", name, err);

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
 /* pbftctl doctor: fetches the daemons' reports, and checks what each finds wrong with itself. */
-#include <fcntl.h>
 #include <unistd.h>
 
 #include "doctor.h"
@@ -14,21 +13,9 @@
  */
 #define ERROR_MAX_AGE	(60 * NSEC_PER_SEC)
 
-static int connect_daemon(const struct probe *v)
-{
-	const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	struct sockaddr_un addr;
-	const socklen_t len = pbft_daemon_socket(&addr, &v->in->cluster, v->in->st.self);
-
-	if (fd < 0 || !connect(fd, (void *)&addr, len))
-		return fd;
-	close(fd);
-	return -1;
-}
-
 void doctor_wake_daemons(const struct probe *v)
 {
-	const int fd = connect_daemon(v);
+	const int fd = pbft_daemon_connect(&v->in->cluster, v->in->st.self);
 
 	if (fd >= 0)
 		close(fd);
@@ -36,16 +23,9 @@ void doctor_wake_daemons(const struct probe *v)
 
 void doctor_fetch_daemons(struct doctor *d)
 {
-	const struct timeval timeout = { .tv_sec = 2 };
-	struct pbft_daemon_health *s = malloc(sizeof(*s));
-	const int fd = connect_daemon(d->v);
-	const bool got = s && fd >= 0 && !fcntl(fd, F_SETFL, 0) &&
-			 !setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) &&
-			 recv(fd, s, sizeof(*s), MSG_WAITALL) == sizeof(*s);
+	struct pbft_daemon_health *s = pbft_daemon_health_fetch(&d->v->in->cluster, d->v->in->st.self);
 
-	if (fd >= 0)
-		close(fd);
-	if (!got || s->size != sizeof(*s) || s->voters != d->s->n || s->members > PBFT_N_MAX) {
+	if (!s || s->voters != d->s->n) {
 		free(s);
 		return;
 	}

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
 /* pbftctl doctor: checks what must be equal on all replicas, and names those in the minority. */
-#include <inttypes.h>
-
 #include "doctor.h"
 
 #define CLOCK_SKEW_MAX	(5 * NSEC_PER_SEC)	/* synchronized clocks never differ by this much */
@@ -9,15 +7,10 @@
 /* Format a setting as in the cluster file. */
 static struct short_text value_of(const struct doctor *d, u32 id, enum pbft_setting which)
 {
-	const u64 value = REPORTED(d->s, id, setting[which]);
+	char text[PBFT_TIME_TEXT_LEN];
 	struct short_text w;
 
-	if (which >= PBFT_SET_TIMEOUT)
-		pbft_time_to_text(w.s, value);
-	else if (which == PBFT_SET_READ_ONLY)
-		strcpy(w.s, value ? "yes" : "no");
-	else
-		sprintf(w.s, "%" PRIu64, value);
+	strcpy(w.s, pbft_reported_text(text, d->s, id, which));
 	return w;
 }
 

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "lib/config/setting.h"
 #include "lib/journal/file.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
@@ -131,34 +132,18 @@ static struct json_object *nodes_json(const struct pbft_nl_instance *in,
 
 static struct json_object *config_json(const struct pbft_nl_instance *in)
 {
-	const struct pbft_config *cfg = &in->cluster.cfg;
 	struct json_object *o = json_object_new_object();
-	char id[24];
+	char text[PBFT_VALUE_TEXT_LEN];
 
-	/* Use a string, because programs that read numbers as doubles would lose bits. */
-	snprintf(id, sizeof(id), "0x%016" PRIx64, cfg->cluster);
-	put_string(o, "cluster", id);
-	put_u64(o, "epoch", cfg->epoch);
-	put_u64(o, "faults", cfg->f);
-	put_string(o, "fault_model", pbft_fault_models[!!cfg->crash_only]);
-	put_string(o, "mac", in->cluster.mac);
-	put_u64(o, "encrypt", in->cluster.encrypt);
-	put_u64(o, "mtu", in->cluster.mtu);
-	put_u64(o, "checkpoint_interval", cfg->k);
-	put_u64(o, "window", cfg->l);
-	put_u64(o, "pipeline", cfg->pipeline);
-	put_u64(o, "batch_max", cfg->batch_max);
-	put_u64(o, "batch_bytes", cfg->batch_bytes);
-	put_u64(o, "inline_max", cfg->inline_max);
-	put_u64(o, "timeout", cfg->t_base);
-	put_u64(o, "timeout_max", cfg->t_max);
-	put_u64(o, "status_interval", cfg->t_status);
-	put_u64(o, "heartbeat", cfg->t_heartbeat);
-	put_u64(o, "clock_skew", cfg->clock_skew);
-	put_u64(o, "read_only", cfg->read_only);
-	put_u64(o, "turn", cfg->turn);
-	put_u64(o, "open_clients", in->cluster.open_clients);
-	put_u64(o, "recovery_interval", in->cluster.recovery);
+	for_each_setting(k) {
+		if (!k->json)
+			continue;
+		/* The id is a string, because programs that read numbers as doubles would lose bits. */
+		if (k->kind == PBFT_VALUE_ID || k->kind == PBFT_VALUE_MODEL || k->kind == PBFT_VALUE_MAC)
+			put_string(o, k->json, pbft_setting_text(text, k, &in->cluster));
+		else
+			put_u64(o, k->json, pbft_setting_value(k, &in->cluster));
+	}
 	put_string(o, "service", in->service == PBFT_SERVICE_NULL ? "null" :
 		   "daemon");
 	put_u64(o, "null_reply", in->null_reply);
