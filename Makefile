@@ -215,7 +215,7 @@ srcdir = $(DESTDIR)$(PREFIX_SRC)/pbft-$(VERSION)
 
 # A FILE:DIRECTORY pair for each file that `make install` copies.
 installed = $(patsubst %,$(B)/bin/%:$(PREFIX)/bin,$(installed-progs)) \
-	$(foreach s,1 3 5 8,$(patsubst %,%:$(PREFIX)/share/man/man$(s),$(wildcard Documentation/man/*.$(s)))) \
+	$(foreach s,1 3 5 7 8,$(patsubst %,%:$(PREFIX)/share/man/man$(s),$(wildcard Documentation/man/*.$(s)))) \
 	uapi/linux/pbft.h:$(PREFIX)/include/linux $(libpbft-installed) $(wireshark-installed)
 pkgconfigdir = $(DESTDIR)$(LIBDIR)/pkgconfig
 

@@ -153,7 +153,7 @@ run 2 up x --journal-mode sync && run 2 up x --journal j --journal-mode fast &&
 	run 2 up x --journal j --journal-mode none &&
 	run 2 up x --journal j --journal-size 15M &&
 	run 2 up x --journal j --journal-size 64MB &&
-	line_is err "pbftctl up: --journal-size 64MB: not a size of at least 16M, such as 64M or 1G" &&
+	line_is err 'pbftctl up: --journal-size: "64MB" is not a size (in bytes, K, M or G) from 16M to 9223372036854775807' &&
 	run 2 up x --journal-size 64M &&
 	[ ! -e j ]
 ok $? "up refuses malformed journal options, and makes no file"

@@ -345,9 +345,7 @@ int main(int argc, char **argv)
 
 	pbft_output_begin();
 	pbft_disable_coredump();
-	rc = pbft_options_parse(&o, argc, argv);
-	if (rc >= 0)
-		return rc;
+	pbft_options_parse(&o, argc, argv);
 	pbft_log_verbose(o.verbose);
 	if (o.dump_head)
 		return pbft_dump_head(&o);

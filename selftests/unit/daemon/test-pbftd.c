@@ -465,7 +465,7 @@ static void test_refusals(void)
 	refused("pbftd refuses --userspace together with -i", "either", 2,
 		RUN("--userspace", "-i", "x", "-c", c, "-k", k0, "--db", db0));
 	refused("pbftd refuses an invalid value for --sync",
-		"--sync is", 2, RUN("--sync", "sometimes"));
+		"is not checkpoint or always", 2, RUN("--sync", "sometimes"));
 	refused("pbftd refuses --tentative together with --sync always", "not both", 2,
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--tentative",
 		    "--sync", "always"));

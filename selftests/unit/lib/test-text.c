@@ -140,13 +140,6 @@ static bool time_is(const char *text, u64 want)
 	return pbft_time_from_text(&ns, text) && ns == want;
 }
 
-static bool seconds_are(const char *text, u64 want)
-{
-	u64 ns;
-
-	return pbft_seconds_from_text(&ns, text, 1000) && ns == want;
-}
-
 static void test_times(void)
 {
 	static const char *const wrong[] = { "1.5", ".5s", "1.s", "1..5s", "1.5x", "0.5ns", "0.0", "-1s",
@@ -161,12 +154,6 @@ static void test_times(void)
 		;
 	if (!ok(i == ARRAY_SIZE(wrong), "malformed durations are rejected"))
 		diag("%s", wrong[i]);
-	ok(seconds_are("0.5", 500000000) && seconds_are("1000", 1000000000000) && seconds_are("500ms", 500000000) &&
-	   seconds_are("0", 0), "a duration in seconds may omit its unit");
-	ok(!pbft_seconds_from_text(&ns, "1001", 1000) && !pbft_seconds_from_text(&ns, "17min", 1000) &&
-	   !pbft_seconds_from_text(&ns, "nan", 1000) && !pbft_seconds_from_text(&ns, "-1", 1000) &&
-	   !pbft_seconds_from_text(&ns, "", 1000) && !pbft_seconds_from_text(&ns, "1 2", 1000),
-	   "too large or malformed numbers of seconds are rejected");
 }
 
 int main(void)

@@ -46,7 +46,7 @@ check "a TLS key that belongs to another certificate is refused" \
 check "a missing client CA file is refused" \
 	refuses 'none: .*No such file' --tls-cert server.crt --tls-key server.key \
 	--tls-client-ca none
-check "an invalid duration is refused" refuses '"soon" is neither' --auto-compaction-retention soon
+check "an invalid duration is refused" refuses '"soon" is not a time' --auto-compaction-retention soon
 check "durations in etcd's units are accepted" \
 	refuses 'needs all of' --auto-compaction-retention 1h \
 	--watch-progress-notify-interval 5m --tls-key server.key

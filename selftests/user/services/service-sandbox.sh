@@ -177,7 +177,7 @@ else
 fi
 for size in 12 x 100K; do
 	! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db none --service exec:true \
-		--service-memory $size 2>out && grep -q 'service-memory is a size such as 1G' out
+		--service-memory $size 2>out && grep -q 'service-memory: .* is not a size' out
 	ok $? "--service-memory $size is refused"
 done
 done_testing

@@ -81,7 +81,7 @@ done
 refused() { ! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db none "$@" 2>out; }
 taken=''
 for wrong in 4711 4711. .3 0.1 1.0 a.b 1.2.3 1.9999999 -1.1; do
-	refused --service exec:./bomb.py --skip=$wrong && grep -q 'skip names an operation by its batch' out ||
+	refused --service exec:./bomb.py --skip=$wrong && grep -q 'is not an operation, named by its batch' out ||
 		taken="$taken $wrong"
 done
 [ -z "$taken" ]

@@ -76,7 +76,7 @@ exits 2 'the key belongs to no client' "$kv" get fruit &&
 ok $? "a replica's key is refused as a client key"
 "$ctl" genkey unknown.key
 PBFT_KEY=unknown.key
-exits 2 'unknown.key, cluster file /etc/pbft/cluster.conf: the key belongs to no client' "$kv" get fruit
+exits 2 'unknown.key: the key belongs to no client in /etc/pbft/cluster.conf' "$kv" get fruit
 ok $? "a key that is not in the cluster file is refused"
 PBFT_KEY=
 check "an empty PBFT_KEY counts as unset" works "$kv" get fruit

@@ -81,10 +81,10 @@ within 60 a_tenth -s 0.1 -I 50ms
 ok $? "pbft-bench accepts a duration in fractional seconds"
 exits 1 . "$bin/pbftctl" wait none --seq 1 --timeout 0.5
 ok $? "pbftctl accepts a duration in fractional seconds"
-! "$bin/pbftd" --busy-poll 2s --check >out 2>&1 && grep -q 'such as 50us' out &&
+! "$bin/pbftd" --busy-poll 2s --check >out 2>&1 && grep -q 'from 0 to 1s' out &&
 	! "$bin/pbftd" --busy-poll 50us >out 2>&1 && ! grep -q busy-poll out
 ok $? "pbftd --busy-poll accepts a duration with a unit, up to its limit"
-exits 2 '"5m" is neither' kv 100 -t 5m get first
+exits 2 '"5x" is not a time' kv 100 -t 5x get first
 ok $? "an invalid duration is refused"
 
 # ---- output that cannot be written

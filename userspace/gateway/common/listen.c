@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <arpa/inet.h>
 #include <errno.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "lib/cli/values.h"
 #include "listen.h"
 
 #define BACKLOG	511
 
 union address {
 	struct sockaddr any;
+	struct sockaddr_storage storage;
 	struct sockaddr_in v4;
 	struct sockaddr_in6 v6;
 	struct sockaddr_un un;
@@ -33,40 +33,6 @@ static bool is_loopback(const union address *a)
 {
 	return a->any.sa_family == AF_INET ? ntohl(a->v4.sin_addr.s_addr) >> 24 == 127 :
 					     IN6_IS_ADDR_LOOPBACK(&a->v6.sin6_addr);
-}
-
-/* Parse ADDRESS:PORT, [ADDRESS]:PORT or PORT into @out. Return the address length, or 0. */
-static socklen_t parse(const char *where, const char *remote_refusal, union address *out,
-		       char *err, size_t errlen)
-{
-	const struct addrinfo hints = {
-		.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM,
-	};
-	const char *colon = strrchr(where, ':'), *port = colon ? colon + 1 : where;
-	char host[64] = "127.0.0.1";
-	struct addrinfo *found;
-	socklen_t len;
-
-	if (colon)
-		snprintf(host, sizeof(host), "%.*s", (int)(colon - where), where);
-	if (host[0] == '[' && host[strlen(host) - 1] == ']') {
-		memmove(host, host + 1, strlen(host));
-		host[strlen(host) - 1] = 0;
-	}
-	if (!strcmp(host, "localhost"))
-		strcpy(host, "127.0.0.1");
-	/* Check the port ourselves, because getaddrinfo() would reduce it modulo 65536. */
-	if (!*port || strtoul(port, NULL, 10) > 65535 || getaddrinfo(host, port, &hints, &found)) {
-		snprintf(err, errlen, "the listen address \"%s\" is neither ADDRESS:PORT nor the path of a socket", where);
-		return 0;
-	}
-	len = found->ai_addrlen;
-	memcpy(out, found->ai_addr, len);
-	freeaddrinfo(found);
-	if (!remote_refusal || is_loopback(out))
-		return len;
-	snprintf(err, errlen, "%s is reachable from other machines: %s", where, remote_refusal);
-	return 0;
 }
 
 /* Return true if the path is a socket on which no process listens, so that it may be removed. */
@@ -107,14 +73,20 @@ static int bind_to(const union address *a, socklen_t len, char *err, size_t errl
 	return -1;
 }
 
-int listen_on(const char *where, const char *remote_refusal, char *err, size_t errlen)
+int listen_on(const char *where, u16 default_port, const char *remote_refusal, char *err,
+	      size_t errlen)
 {
 	union address a = { .un.sun_family = AF_UNIX };
-	socklen_t len = sizeof(a.un);
+	const socklen_t len = sizeof(a.un);
 
 	if (!is_path(where)) {
-		len = parse(where, remote_refusal, &a, err, errlen);
-		return len ? bind_to(&a, len, err, errlen, where) : -1;
+		if (parse_address(&a.storage, where, default_port))
+			snprintf(err, errlen, "the listen address \"%s\" is neither ADDRESS:PORT nor the path of a socket", where);
+		else if (remote_refusal && !is_loopback(&a))
+			snprintf(err, errlen, "%s is reachable from other machines: %s", where, remote_refusal);
+		else
+			return bind_to(&a, sizeof(a.storage), err, errlen, where);
+		return -1;
 	}
 	if (strlen(where) >= sizeof(a.un.sun_path)) {
 		snprintf(err, errlen, "%s: the path of a socket must be shorter than %zu bytes", where,

@@ -3,14 +3,15 @@
 #ifndef PBFT_GATEWAY_COMMON_LISTEN_H
 #define PBFT_GATEWAY_COMMON_LISTEN_H
 
-#include <stddef.h>
+#include <linux/types.h>
 
 /*
- * Open a listening socket. @where is PORT, ADDRESS:PORT, or the path of a Unix socket, which
- * contains a '/'. Unless @remote_refusal is NULL, an address other than loopback is refused with
- * that reason. Return the descriptor, or -1 with an error message in @err.
+ * Open a listening socket. @where is an address for parse_address(), or the path of a Unix socket,
+ * which contains a '/'. Unless @remote_refusal is NULL, an address other than loopback is refused
+ * with that reason. Return the descriptor, or -1 with an error message in @err.
  */
-int listen_on(const char *where, const char *remote_refusal, char *err, size_t errlen);
+int listen_on(const char *where, u16 default_port, const char *remote_refusal, char *err,
+	      size_t errlen);
 /* If @where is the path of a Unix socket, remove that file. */
 void listen_end(const char *where);
 

@@ -1,18 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <errno.h>
-#include <pbft/key.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "lib/cli/cli.h"
 #include "lib/cli/no_coredump.h"
 #include "lib/cli/output.h"
-#include "lib/cli/version.h"
 #include "lib/util/clock.h"
-#include "lib/util/number.h"
 #include "lib/util/socket_buffers.h"
 #include "listen.h"
 #include "startup.h"
@@ -58,115 +54,25 @@ static uint32_t conns_max(void)
 	return lim.rlim_cur > 64 ? lim.rlim_cur - 32 : 32;
 }
 
-/* ---- options --------------------------------------------------------------------- */
-
-/* Handle one command-line option. Return -1 to continue, or the status to exit with. */
-static int take_option(struct runtime *rt, const struct program *p, int opt, char **argv)
+void runtime_init(struct runtime *rt, const struct program *p, int argc, char **argv)
 {
-	u64 id;
+	struct command_line cl = { p->opts, p->n_opts, .help = p->usage, .lost_status = EXIT_USAGE };
 
-	switch (opt) {
-	case 'l':
-		if (rt->n_where == LISTEN_MAX) {
-			report_error("--listen may be given at most %d times", LISTEN_MAX);
-			return EXIT_USAGE;
-		}
-		rt->where[rt->n_where++] = optarg;
-		return -1;
-	case 'c':
-		rt->cluster_file = optarg;
-		return -1;
-	case 'S':
-		rt->saved_cluster = optarg;
-		return -1;
-	case 'k':
-		rt->key_file = optarg;
-		return -1;
-	case 'i':
-		if (!pbft_number_from_text(&id, optarg, 0x7fffffff) || !id) {
-			report_error("the client id \"%s\" is not a number from 1 to 2147483647",
-				     optarg);
-			return EXIT_USAGE;
-		}
-		rt->id = id;
-		return -1;
-	case 't':
-		if (pbft_seconds_from_text(&rt->timeout, optarg, 1000000000) && rt->timeout)
-			return -1;
-		report_error("the timeout \"%s\" is neither a number of seconds nor a time such as 500ms",
-			     optarg);
-		return EXIT_USAGE;
-	case 'J':
-		return -1;
-	case 'h':
-		fputs(p->usage, stdout);
-		return EXIT_DONE;
-	case 'V':
-		pbft_print_version(p->name);
-		return EXIT_DONE;
-	default:
-		if (opt >= OWN_OPTION)
-			return p->take_option(opt, optarg) ? -1 : EXIT_USAGE;
-		wrong_option(opt, argv, p->options);
-		return EXIT_USAGE;
-	}
-}
-
-static int parse_options(struct runtime *rt, const struct program *p, int argc, char **argv)
-{
-	static const char letters[] = ":l:c:i:k:t:hV";
-	int opt, ret;
-
-	find_json(argc, argv, letters, p->options, 'J');
-	while ((opt = getopt_long(argc, argv, letters, p->options, NULL)) != -1) {
-		ret = take_option(rt, p, opt, argv);
-		if (ret >= 0)
-			return ret;
-	}
-	if (optind < argc) {
-		report_error("unexpected argument: \"%s\"", argv[optind]);
-		return EXIT_USAGE;
-	}
-	if (!rt->n_where)
-		rt->where[rt->n_where++] = p->default_listen;
-	return -1;
-}
-
-int runtime_init(struct runtime *rt, const struct program *p, int argc, char **argv)
-{
-	int ret;
-
-	*rt = (struct runtime){ .timeout = 60 * NSEC_PER_SEC, .epoll = -1 };
-	rt->conns_max = conns_max();
+	*rt = (struct runtime){
+		.timeout = 60 * NSEC_PER_SEC, .where.max = LISTEN_MAX, .default_port = p->default_port,
+		.epoll = -1, .conns_max = conns_max(),
+	};
 	program_name = p->name;
 	pbft_disable_coredump();
 	pbft_output_begin();
 	setup_signals();
-	ret = parse_options(rt, p, argc, argv);
-	return ret < 0 || output_complete() ? ret : EXIT_USAGE;
+	read_options(&cl, argc, argv, 0);
+	sprintf(rt->default_listen, "127.0.0.1:%u", p->default_port);
+	if (!rt->where.count)
+		rt->where.v[rt->where.count++] = rt->default_listen;
 }
 
 /* ---- the cluster and the listeners ----------------------------------------------- */
-
-static bool open_client(struct runtime *rt, const uint8_t key[32])
-{
-	char err[512];
-	int ret;
-
-	if (pbft_cluster_hides(rt->cluster, key, err, sizeof(err))) {
-		report_error("%s: %s", rt->cluster_file, err);
-		return false;
-	}
-	if (!rt->id && pbft_find_client(rt->cluster, key, &rt->id, err, sizeof(err))) {
-		report_error("key file %s, cluster file %s: %s", rt->key_file, rt->cluster_file, err);
-		return false;
-	}
-	ret = pbft_client_open(&rt->client, rt->cluster, rt->id, key);
-	if (ret)
-		report_error("cannot open client %u of %s: %s", rt->id, rt->cluster_file,
-			     pbft_client_strerror(ret));
-	return !ret;
-}
 
 static void report_save(int err, const char *message)
 {
@@ -174,36 +80,17 @@ static void report_save(int err, const char *message)
 		report_error("%s", message);
 }
 
-static int read_cluster(struct runtime *rt, char *err, size_t errlen)
-{
-	const char *path = rt->cluster_file, *saved = rt->saved_cluster;
-	const int rc = saved ? pbft_cluster_open_copy(&rt->cluster, path, saved, err, errlen) :
-			       pbft_cluster_open(&rt->cluster, path, err, errlen);
-
-	pbft_cluster_on_save(rt->cluster, report_save);
-	return rc;
-}
-
 static bool open_cluster(struct runtime *rt)
 {
-	char err[512];
-	uint8_t key[32];
-	bool good;
+	struct login *l = &rt->login;
 
-	rt->cluster_file = pbft_find_cluster(rt->cluster_file, "-c FILE", err, sizeof(err));
-	if (rt->cluster_file)
-		rt->key_file = pbft_find_client_key(rt->key_file, "-k FILE", err, sizeof(err));
-	if (!rt->cluster_file || !rt->key_file || read_cluster(rt, err, sizeof(err))) {
-		report_error("%s", err);
-		return false;
+	if (login_cluster(l, &rt->cluster)) {
+		pbft_cluster_on_save(rt->cluster, report_save);
+		if (login_key(l) && login_client(l, rt->cluster, NULL, &rt->client))
+			return true;
 	}
-	good = !pbft_key_load(rt->key_file, false, key, err, sizeof(err));
-	if (good)
-		good = open_client(rt, key);
-	else
-		report_error("%s", err);
-	explicit_bzero(key, sizeof(key));
-	return good;
+	report_error("%s", l->error);
+	return false;
 }
 
 static bool add(struct runtime *rt, int fd, void *what)
@@ -243,8 +130,9 @@ bool runtime_open(struct runtime *rt, const char *remote_refusal)
 	if (pbft_socket_buffers_short(pbft_client_fd(rt->client), PBFT_SOCKET_BYTES, err, sizeof(err)))
 		report_error("warning: %s", err);
 	rt->epoll = epoll_create1(EPOLL_CLOEXEC);
-	for (int i = 0; i < rt->n_where; i++) {
-		rt->listeners[i] = listen_on(rt->where[i], remote_refusal, err, sizeof(err));
+	for (int i = 0; i < rt->where.count; i++) {
+		rt->listeners[i] = listen_on(rt->where.v[i], rt->default_port, remote_refusal, err,
+					     sizeof(err));
 		if (rt->listeners[i] < 0) {
 			report_error("%s", err);
 			return false;
@@ -255,8 +143,8 @@ bool runtime_open(struct runtime *rt, const char *remote_refusal)
 	}
 	if (!add(rt, pbft_client_fd(rt->client), NULL))
 		return false;
-	for (int i = 0; i < rt->n_where; i++)
-		if (!print_listening(rt->where[i]))
+	for (int i = 0; i < rt->where.count; i++)
+		if (!print_listening(rt->where.v[i]))
 			return false;
 	return true;
 }
@@ -265,7 +153,7 @@ void runtime_close(struct runtime *rt)
 {
 	for (int i = 0; i < rt->n_listeners; i++) {
 		close(rt->listeners[i]);
-		listen_end(rt->where[i]);
+		listen_end(rt->where.v[i]);
 	}
 	pbft_client_close(rt->client);
 	if (rt->epoll >= 0)

@@ -3,12 +3,12 @@
 #ifndef PBFT_GATEWAY_COMMON_STARTUP_H
 #define PBFT_GATEWAY_COMMON_STARTUP_H
 
-#include <getopt.h>
 #include <linux/types.h>
 #include <pbft/client.h>
 #include <sys/epoll.h>
 
-#include "lib/cli/default_paths.h"
+#include "lib/cli/cli.h"
+#include "lib/cli/connect.h"
 
 #define LISTEN_MAX	8
 /*
@@ -23,49 +23,38 @@ enum exit_code {
 	EXIT_CLUSTER = 3,	/* a fatal error of the cluster client */
 };
 
-/* The options that all gateways share, for the end of a help text and of a getopt table. */
+/* The options that all gateways share, for the end of a help text and of a table. */
 #define COMMON_USAGE \
-"  -c, --cluster FILE   the cluster file; default: $PBFT_CLUSTER, else\n" \
-"                       " PBFT_CONF_DIR "/cluster.conf\n" \
+LOGIN_HELP \
 "      --saved-cluster FILE\n" \
 "                       store new epochs in FILE instead of the cluster file, and\n" \
 "                       start from the newer of the two\n" \
-"  -i, --id ID          the client id; default: the id that matches the key\n" \
-"  -k, --key FILE       the client's private key; default: $PBFT_KEY, else\n" \
-"                       " PBFT_CONF_DIR "/client.key\n" \
 "  -t, --timeout TIME   timeout for each operation, in seconds or with a unit (500ms,\n" \
 "                       2min); default 60\n" \
 "      --json           print errors and the listening addresses as JSON\n" \
 "  -h, --help\n" \
 "  -V, --version\n"
 
-#define COMMON_OPTIONS \
-	{ "listen", required_argument, NULL, 'l' }, \
-	{ "cluster", required_argument, NULL, 'c' }, \
-	{ "saved-cluster", required_argument, NULL, 'S' }, \
-	{ "id", required_argument, NULL, 'i' }, \
-	{ "key", required_argument, NULL, 'k' }, \
-	{ "timeout", required_argument, NULL, 't' }, \
-	{ "json", no_argument, NULL, 'J' }, \
-	{ "help", no_argument, NULL, 'h' }, \
-	{ "version", no_argument, NULL, 'V' }, \
-	{ 0 }
-
-#define OWN_OPTION	256	/* first getopt value for a gateway's own options */
+#define COMMON_OPTIONS(rt) \
+	LOGIN_OPTIONS(&(rt)->login), \
+	{ "listen", 'l', .values = &(rt)->where }, \
+	{ "saved-cluster", .value = &(rt)->login.saved_cluster }, \
+	{ "timeout", 't', .number = &(rt)->timeout, .range = SECONDS(1, TIME_LIMIT) }, \
+	{ "json", .flag = &wants_json }
 
 struct program {
-	const char *name, *usage, *default_listen;
-	const struct option *options;
-	/* Handle an option specific to this gateway. Return false after reporting an error. */
-	bool (*take_option)(int opt, const char *arg);
+	const char *name, *usage;
+	u16 default_port;
+	const struct opt *opts;
+	int n_opts;
 };
 
 struct runtime {
-	const char *cluster_file, *saved_cluster, *key_file;
-	u32 id;
+	struct login login;
 	u64 timeout;		/* time limit for one operation, in ns */
-	const char *where[LISTEN_MAX];
-	int n_where;
+	struct values where;
+	u16 default_port;
+	char default_listen[24];
 
 	struct pbft_cluster *cluster;
 	struct pbft_client *client;
@@ -74,8 +63,8 @@ struct runtime {
 	u32 conns_max;
 };
 
-/* Set up the process and parse the options. Return -1 to continue, or the exit status. */
-int runtime_init(struct runtime *rt, const struct program *p, int argc, char **argv);
+/* Set up the process and parse the options. Exit after the help or a usage error. */
+void runtime_init(struct runtime *rt, const struct program *p, int argc, char **argv);
 /*
  * Open the cluster client and the listeners; see listen_on() for @remote_refusal. Return false
  * after reporting an error.

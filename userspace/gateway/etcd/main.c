@@ -7,7 +7,6 @@
 #include "gateway.h"
 #include "gateway/common/startup.h"
 #include "lib/cli/cli.h"
-#include "lib/util/number.h"
 
 #define TICK	(100 * NSEC_PER_MSEC)
 #define HOUR	(3600ull * NSEC_PER_SEC)
@@ -33,71 +32,14 @@ static const char usage[] =
 "                       request them; default 5s\n"
 COMMON_USAGE;
 
-enum { TLS_CERT = OWN_OPTION, TLS_KEY, TLS_CLIENT_CA, ADVERTISE, RETENTION, PROGRESS };
-
-static const struct option options[] = {
-	{ "tls-cert", required_argument, NULL, TLS_CERT },
-	{ "tls-key", required_argument, NULL, TLS_KEY },
-	{ "tls-client-ca", required_argument, NULL, TLS_CLIENT_CA },
-	{ "advertise-client-url", required_argument, NULL, ADVERTISE },
-	{ "auto-compaction-retention", required_argument, NULL, RETENTION },
-	{ "watch-progress-notify-interval", required_argument, NULL, PROGRESS },
-	COMMON_OPTIONS
-};
-
 static struct gateway gateway = { .progress_interval = 5 * NSEC_PER_SEC };
 static const char *tls_cert, *tls_key, *tls_client_ca;
 
-/*
- * Parse a duration, which may also have etcd's units h and m. A number without a unit is a multiple
- * of @default_unit ns.
- */
-static bool parse_duration(u64 *ns, const char *text, u64 default_unit)
+static const char *parse_url(void *url, const char *text)
 {
-	char *end;
-	const double number = strtod(text, &end);
-	const u64 unit = !*end ? default_unit : !strcmp(end, "h") ? HOUR :
-			 !strcmp(end, "m") ? HOUR / 60 : 0;
-
-	if (unit && end != text && number >= 0 && number * unit <= 1e9 * NSEC_PER_SEC) {
-		*ns = number * unit;
-		return true;
-	}
-	if (!unit && pbft_seconds_from_text(ns, text, 1000000000))
-		return true;
-	report_error("\"%s\" is neither a number nor a time such as 30s, 5m or 1h", text);
-	return false;
+	*(const char **)url = text;
+	return strstr(text, "://") ? NULL : "a URL such as https://host.example:2379";
 }
-
-static bool take_option(int opt, const char *arg)
-{
-	switch (opt) {
-	case TLS_CERT:
-		tls_cert = arg;
-		return true;
-	case TLS_KEY:
-		tls_key = arg;
-		return true;
-	case TLS_CLIENT_CA:
-		tls_client_ca = arg;
-		return true;
-	case ADVERTISE:
-		gateway.advertise = arg;
-		if (strstr(arg, "://"))
-			return true;
-		report_error("\"%s\" is not a URL such as https://host.example:2379", arg);
-		return false;
-	case RETENTION:
-		return parse_duration(&gateway.retention, arg, HOUR);
-	default:
-		return parse_duration(&gateway.progress_interval, arg, NSEC_PER_SEC);
-	}
-}
-
-static const struct program program = {
-	.name = "pbft-etcd", .usage = usage, .options = options, .default_listen = "127.0.0.1:2379",
-	.take_option = take_option,
-};
 
 static bool open_tls(struct gateway *g)
 {
@@ -158,7 +100,7 @@ static int serve(struct gateway *g, struct runtime *rt)
 	}
 	pbft_mvcc_set_memory_limit(g->mvcc, RESPONSE_MAX);
 	g->client = rt->client;
-	g->id = rt->id;
+	g->id = rt->login.id;
 	g->timeout = rt->timeout;
 	g->epoll = rt->epoll;
 	g->conns_max = rt->conns_max;
@@ -174,10 +116,20 @@ int main(int argc, char **argv)
 	static const char needs_tls[] = "that needs --tls-cert, --tls-key and --tls-client-ca";
 	struct gateway *g = &gateway;
 	struct runtime rt;
-	int ret = runtime_init(&rt, &program, argc, argv);
+	const struct opt opts[] = {
+		{ "tls-cert", .value = &tls_cert },
+		{ "tls-key", .value = &tls_key },
+		{ "tls-client-ca", .value = &tls_client_ca },
+		{ "advertise-client-url", .parse = parse_url, .to = &g->advertise },
+		{ "auto-compaction-retention", .number = &g->retention,
+		  .range = TIME_IN(HOUR, 0, TIME_LIMIT) },
+		{ "watch-progress-notify-interval", .number = &g->progress_interval,
+		  .range = SECONDS(0, TIME_LIMIT) },
+		COMMON_OPTIONS(&rt),
+	};
+	int ret = EXIT_USAGE;
 
-	if (ret >= 0)
-		return ret;
+	runtime_init(&rt, &(struct program){ "pbft-etcd", usage, 2379, OPTIONS(opts) }, argc, argv);
 #ifdef M_MMAP_THRESHOLD
 	/*
 	 * Set a constant mmap threshold, so that glibc returns the memory of large messages to the
@@ -186,7 +138,6 @@ int main(int argc, char **argv)
 	mallopt(M_MMAP_THRESHOLD, MIB / 4);
 #endif
 	gateway_init(g);
-	ret = EXIT_USAGE;
 	if (open_tls(g) && runtime_open(&rt, g->tls ? NULL : needs_tls))
 		ret = serve(g, &rt);
 	runtime_close(&rt);

@@ -17,12 +17,6 @@ static const char usage[] =
 "                       be repeated; default 127.0.0.1:6379\n"
 COMMON_USAGE;
 
-static const struct option options[] = { COMMON_OPTIONS };
-
-static const struct program program = {
-	.name = "pbft-redis", .usage = usage, .options = options, .default_listen = "127.0.0.1:6379",
-};
-
 static void probed(void *arg, int err, u8 status, const void *result, u32 len)
 {
 }
@@ -76,11 +70,10 @@ int main(int argc, char **argv)
 {
 	struct gateway f = { .waiting_end = &f.waiting };
 	struct runtime rt;
-	int ret = runtime_init(&rt, &program, argc, argv);
+	const struct opt opts[] = { COMMON_OPTIONS(&rt) };
+	int ret = EXIT_USAGE;
 
-	if (ret >= 0)
-		return ret;
-	ret = EXIT_USAGE;
+	runtime_init(&rt, &(struct program){ "pbft-redis", usage, 6379, OPTIONS(opts) }, argc, argv);
 	if (runtime_open(&rt, "pbft-redis has no password authentication, so only a loopback address is allowed")) {
 		f.client = rt.client;
 		f.timeout = rt.timeout;

@@ -56,22 +56,9 @@ void print_error(const char *who, const char *fmt, va_list ap) __attribute__((fo
 
 /* ---- error.c -------------------------------------------------------------------- */
 
-struct option;
-
 extern const char *program_name;	/* the prefix of error messages */
 
 void report_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-/*
- * Set wants_json if the command line has the option whose getopt value is @json. Call this before
- * the real getopt_long() loop, so that errors in earlier options are also reported in JSON.
- */
-void find_json(int argc, char **argv, const char *letters, const struct option *options, int json);
-/*
- * Report the error for which getopt_long() returned @opt, which is '?' or ':'. The option string
- * must begin with ':'. Otherwise getopt_long() prints the bad option itself, without escaping
- * control characters.
- */
-void wrong_option(int opt, char **argv, const struct option *options);
 /*
  * Flush standard output. Return false if any output was lost, and print an error message unless the
  * cause is EPIPE.

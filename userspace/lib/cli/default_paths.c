@@ -39,19 +39,3 @@ const char *pbft_find_client_key(const char *given, const char *option, char *er
 	return find("private key", given, option, "PBFT_KEY", PBFT_CONF_DIR "/client.key", err,
 		    errlen);
 }
-
-int pbft_find_client(const struct pbft_cluster *c, const uint8_t private_key[32], uint32_t *id,
-		     char *err, size_t errlen)
-{
-	uint8_t public_key[32];
-	int rc = pbft_key_public(public_key, private_key);
-
-	if (rc) {
-		snprintf(err, errlen, "cannot derive the public key from the private key: %s", strerror(-rc));
-		return rc;
-	}
-	rc = pbft_cluster_client_id(c, public_key, id);
-	if (rc)
-		snprintf(err, errlen, "the key belongs to no client in the cluster file");
-	return rc;
-}

@@ -3,8 +3,7 @@
 #ifndef PBFT_LIB_CLI_DEFAULT_PATHS_H
 #define PBFT_LIB_CLI_DEFAULT_PATHS_H
 
-#include <pbft/cluster.h>
-#include <pbft/key.h>
+#include <stddef.h>
 
 #define PBFT_CONF_DIR		"/etc/pbft"
 #define PBFT_STATE_DIR		"/var/lib/pbft"	/* holds NAME/db for each unit pbft@NAME */
@@ -17,9 +16,5 @@
 const char *pbft_find_cluster(const char *given, const char *option, char *err, size_t errlen);
 const char *pbft_find_client_key(const char *given, const char *option, char *err,
 				 size_t errlen);
-
-/* Find the client that owns this key. Return 0, or -errno with an error message in @err. */
-int pbft_find_client(const struct pbft_cluster *c, const uint8_t private_key[32], uint32_t *id,
-		     char *err, size_t errlen);
 
 #endif /* PBFT_LIB_CLI_DEFAULT_PATHS_H */

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Error reporting shared by all programs: errors, bad options and lost output. */
 #include <errno.h>
-#include <getopt.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "options.h"
 #include "output.h"
+#include "version.h"
 #include "cli.h"
 
 const char *program_name;
@@ -18,46 +20,36 @@ void report_error(const char *fmt, ...)
 	va_end(ap);
 }
 
-void find_json(int argc, char **argv, const char *letters, const struct option *options, int json)
+void bad_usage(const char *fmt, ...)
 {
-	char in_order[64];
-	int opt;
+	char text[1024];
+	va_list ap;
 
-	snprintf(in_order, sizeof(in_order), "-%s", letters);
-	while ((opt = getopt_long(argc, argv, in_order, options, NULL)) != -1)
-		wants_json |= opt == json;
-	optind = 0;
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	report_error("%s; try %s --help", text, program_name);
+	exit(2);
 }
 
-/* Is @arg an abbreviation of any of @options? */
-static bool abbreviates(const char *arg, const struct option *options)
+void read_options(struct command_line *cl, int argc, char **argv, int max_args)
 {
-	for (; options->name; options++)
-		if (!strncmp(options->name, arg + 2, strcspn(arg + 2, "=")))
-			return true;
-	return false;
-}
-
-void wrong_option(int opt, char **argv, const struct option *options)
-{
-	const char *last = argv[optind - 1], *next = argv[optind] ?: "";
-	/*
-	 * Is the bad option inside a group of short options, such as -xq? getopt_long() advances
-	 * optind past a group only at its last letter, so the group is then @next, not @last.
-	 */
-	const bool in_group = next[0] == '-' && next[1] != '-' && strchr(next, optopt);
-	const char *name = program_name ?: program_invocation_short_name;
-
-	if (opt == ':')
-		report_error("%s needs a value: try %s --help", last, name);
-	else if (!optopt && abbreviates(last, options))
-		report_error("the abbreviation %s is ambiguous: try %s --help", last, name);
-	else if (!optopt)
-		report_error("unknown option %s: try %s --help", last, name);
-	else if (!in_group && !strncmp(last, "--", 2) && strchr(last, '='))
-		report_error("%s: this option takes no value; try %s --help", last, name);
-	else
-		report_error("unknown option -%c: try %s --help", optopt, name);
+	switch (parse_options(cl, argc, argv)) {
+	case PARSED_OK:
+		if (cl->n_args > max_args)
+			bad_usage("unexpected argument: \"%s\"", cl->args[max_args]);
+		return;
+	case PARSED_ERROR:
+		bad_usage("%s", cl->error);
+	case PARSED_HELP:
+		if (cl->begin_help)
+			cl->begin_help();
+		fputs(cl->help, stdout);
+		break;
+	case PARSED_VERSION:
+		pbft_print_version(program_name);
+	}
+	exit(output_complete() ? 0 : cl->lost_status);
 }
 
 bool output_complete(void)

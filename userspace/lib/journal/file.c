@@ -94,22 +94,3 @@ int pbft_journal_mode_from_text(u32 *mode, const char *text)
 			return 0;
 	return -EINVAL;
 }
-
-int pbft_journal_size_from_text(u64 *size, const char *text)
-{
-	static const char units[] = "KMG";
-	const char *unit;
-	char *end;
-	u32 shift;
-
-	if (text[0] < '0' || text[0] > '9')
-		return -EINVAL;
-	errno = 0;
-	*size = strtoull(text, &end, 10);
-	unit = *end ? strchr(units, *end) : NULL;
-	shift = unit ? 10 * (unit - units + 1) : 0;
-	if (errno || *size > (u64)S64_MAX >> shift)
-		return -EINVAL;
-	*size <<= shift;
-	return (*end && (!unit || end[1])) || *size < PBFT_JOURNAL_MIN ? -EINVAL : 0;
-}

@@ -57,7 +57,4 @@ struct pbft_journal_io pbft_journal_file_io_ro(const int *fd);
 const char *pbft_journal_mode_name(u32 mode);
 int pbft_journal_mode_from_text(u32 *mode, const char *text);
 
-/* Parse a size with an optional K, M or G. Return -EINVAL if it is invalid or too small. */
-int pbft_journal_size_from_text(u64 *size, const char *text);
-
 #endif /* PBFT_LIB_JOURNAL_FILE_H */

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Parses and formats numbers and times. */
-#include <errno.h>
 #include <inttypes.h>
 #include <linux/kernel.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "number.h"
@@ -109,21 +107,6 @@ bool pbft_time_from_text(u64 *ns, const char *text)
 		return true;
 	}
 	return false;
-}
-
-bool pbft_seconds_from_text(u64 *ns, const char *text, u32 max)
-{
-	double seconds;
-	char *end;
-
-	if (pbft_time_from_text(ns, text))
-		return *ns <= max * 1000000000ull;
-	errno = 0;
-	seconds = strtod(text, &end);
-	if (end == text || *end || errno || !(seconds >= 0 && seconds <= max))
-		return false;
-	*ns = seconds * 1e9;
-	return true;
 }
 
 void pbft_time_to_text(char text[PBFT_TIME_TEXT_LEN], u64 ns)

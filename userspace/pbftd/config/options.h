@@ -19,8 +19,6 @@ enum {
 struct options {
 	const char *instance, *db, *status, *pidfile, *control;
 	struct sockaddr_storage metrics;	/* address of --metrics; family 0: not given */
-	/* The name of an option on the command line that requires --journal, or NULL. */
-	const char *journal_option;
 	struct pbft_user_opts user;
 	struct pbft_link_opts link;
 	struct pbft_store_opts store;
@@ -38,10 +36,7 @@ struct options {
 	struct pbft_run_opts exec;	/* a service in its own process, if --service names one */
 };
 
-/*
- * Parse the command line into @o. Return -1 if the daemon should run. Otherwise print the help or a
- * usage error, and return the exit status.
- */
-int pbft_options_parse(struct options *o, int argc, char **argv);
+/* Parse the command line into @o. Exit after the help, the version or a usage error. */
+void pbft_options_parse(struct options *o, int argc, char **argv);
 
 #endif /* PBFT_PBFTD_CONFIG_OPTIONS_H */

@@ -12,6 +12,7 @@
 #include "hist.h"
 #include "lib/util/clock.h"
 #include "lib/cli/cli.h"
+#include "lib/cli/connect.h"
 
 enum workload {
 	LOAD_ECHO,		/* requests and replies of a given size */
@@ -20,16 +21,20 @@ enum workload {
 	LOAD_MIX,		/* PUT and GET */
 };
 
+enum exit_code {
+	EXIT_DONE = 0,
+	EXIT_ERRORS = 1,	/* some operations failed */
+	EXIT_USAGE = 2,
+	EXIT_NOTHING = 3,	/* nothing could be measured */
+	EXIT_OUTPUT = 4,	/* the results cannot be written */
+};
+
 struct config {
-	const char *cluster, *json, *history;
-	/*
-	 * The directory of the clients' keys. If NULL, there is a single client, which uses @key
-	 * and @id.
-	 */
+	struct login login;
+	const char *json, *history;
+	/* The directory of the clients' keys. If NULL, there is the single client of @login. */
 	const char *keys;
-	const char *key;	/* key file of the single client */
-	u32 id;			/* id of the single client; 0: look it up by its key */
-	u32 first, last;	/* the range of client ids */
+	u64 ids[2];		/* with @keys: the first and the last client id */
 	u32 depth;		/* operations outstanding for each client */
 	enum workload workload;
 	const char *workload_name;
@@ -83,7 +88,6 @@ enum phase {
 struct bench {
 	struct config cfg;
 	struct pbft_cluster *cluster;
-	u8 key[32];		/* private key of the single client, if cfg.keys is NULL */
 	/* The socket that all clients share, or NULL if each has its own. */
 	struct pbft_transport *transport;
 	struct bench_client *clients;
@@ -112,8 +116,8 @@ struct bench {
 	struct hist hist;
 };
 
-/* Parse the command line (options.c). Return 0 to continue, or else the exit status + 1. */
-int parse_options(int argc, char **argv, struct config *cfg);
+/* Parse the command line (options.c). Exit after the help or a usage error. */
+void read_config(int argc, char **argv, struct config *cfg);
 
 /* workload.c */
 int workload_encode(struct bench *b, struct bench_op *op, void *out, size_t cap);

@@ -7,16 +7,7 @@
 
 #include "bench.h"
 #include "lib/cli/output.h"
-#include "lib/cli/default_paths.h"
 #include "lib/cli/no_coredump.h"
-
-enum exit_code {
-	EXIT_DONE = 0,
-	EXIT_ERRORS = 1,	/* some operations failed */
-	EXIT_USAGE = 2,
-	EXIT_NOTHING = 3,	/* nothing could be measured */
-	EXIT_OUTPUT = 4,	/* the results cannot be written */
-};
 
 /* Raise the descriptor limit, because every client has a socket. */
 static void raise_file_limit(u32 clients)
@@ -29,75 +20,29 @@ static void raise_file_limit(u32 clients)
 	setrlimit(RLIMIT_NOFILE, &rl);
 }
 
-static bool load_key(const struct bench *b, const char *path, u8 key[32])
-{
-	char err[512];
-
-	if (pbft_key_load(path, false, key, err, sizeof(err))) {
-		report_error("%s", err);
-		return false;
-	}
-	if (!pbft_cluster_hides(b->cluster, key, err, sizeof(err)))
-		return true;
-	explicit_bzero(key, 32);
-	report_error("%s: %s", b->cfg.cluster, err);
-	return false;
-}
-
-static bool key_of(const struct bench *b, u32 id, u8 key[32])
-{
-	char path[4096];
-
-	if (!b->cfg.keys) {
-		memcpy(key, b->key, 32);
-		return true;
-	}
-	if (snprintf(path, sizeof(path), "%s/client-%u.key", b->cfg.keys, id) < (int)sizeof(path))
-		return load_key(b, path, key);
-	report_error("--keys %s: the path is too long", b->cfg.keys);
-	return false;
-}
-
-/* Load the key of the single client, and look up its id unless one was given. */
-static bool find_client(struct bench *b)
-{
-	u32 id = b->cfg.id;
-	char err[512];
-	int ret = 0;
-
-	if (!load_key(b, b->cfg.key, b->key))
-		return false;
-	if (!id)
-		ret = pbft_find_client(b->cluster, b->key, &id, err, sizeof(err));
-	if (ret)
-		report_error("key file %s, cluster file %s: %s", b->cfg.key, b->cfg.cluster, err);
-	b->cfg.first = id;
-	b->cfg.last = id;
-	return !ret;
-}
-
 static bool open_client(struct bench *b, struct bench_client *c, u32 id)
 {
-	u8 key[32];
-	int ret;
+	struct login l = b->cfg.login;
+	char path[4096];
 
 	c->bench = b;
-	c->id = id;
 	c->ops = calloc(b->cfg.depth, sizeof(*c->ops));
 	if (!c->ops || getrandom(&c->rng, sizeof(c->rng), 0) != sizeof(c->rng)) {
-		report_error("cannot set up client %u: out of memory, or no random numbers are available", id);
+		report_error("cannot set up a client: out of memory, or no random numbers are available");
 		return false;
 	}
-	if (!key_of(b, id, key))
+	if (b->cfg.keys) {
+		if (snprintf(path, sizeof(path), "%s/client-%u.key", b->cfg.keys, id) >= (int)sizeof(path))
+			bad_usage("the path of --keys is too long");
+		l.key_file = path;
+		l.id = id;
+	}
+	if (!login_key(&l) || !login_client(&l, b->cluster, b->transport, &c->client)) {
+		report_error("%s", l.error);
 		return false;
-	ret = b->transport ?
-		pbft_client_open_on(&c->client, b->transport, id, key) :
-		pbft_client_open(&c->client, b->cluster, id, key);
-	explicit_bzero(key, sizeof(key));
-	if (ret)
-		report_error("cannot open client %u of %s: %s", id, b->cfg.cluster,
-			     pbft_client_strerror(ret));
-	return !ret;
+	}
+	c->id = l.id;
+	return true;
 }
 
 static bool open_transport(struct bench *b)
@@ -109,7 +54,7 @@ static bool open_transport(struct bench *b)
 		return true;
 	ret = pbft_transport_open(&b->transport, b->cluster, flags);
 	if (ret)
-		report_error("cannot open a socket for the clients of %s: %s", b->cfg.cluster,
+		report_error("cannot open a socket for the clients of %s: %s", b->cfg.login.cluster_file,
 			     pbft_client_strerror(ret));
 	return !ret;
 }
@@ -118,7 +63,7 @@ static bool open_clients(struct bench *b)
 {
 	u32 i;
 
-	b->count = b->cfg.last - b->cfg.first + 1;
+	b->count = b->cfg.ids[1] - b->cfg.ids[0] + 1;
 	b->clients = calloc(b->count, sizeof(*b->clients));
 	if (!b->clients) {
 		report_error("out of memory for %u clients", b->count);
@@ -129,7 +74,7 @@ static bool open_clients(struct bench *b)
 	if (!b->transport)
 		raise_file_limit(b->count);
 	for (i = 0; i < b->count; i++)
-		if (!open_client(b, &b->clients[i], b->cfg.first + i))
+		if (!open_client(b, &b->clients[i], b->cfg.ids[0] + i))
 			return false;
 	return true;
 }
@@ -188,19 +133,15 @@ static int run(struct bench *b)
 static int start(int argc, char **argv)
 {
 	static struct bench b;
-	char err[512];
 	int ret;
 
-	ret = parse_options(argc, argv, &b.cfg);
-	if (ret)
-		return ret - 1;
-	if (pbft_cluster_open(&b.cluster, b.cfg.cluster, err, sizeof(err))) {
-		report_error("%s", err);
+	read_config(argc, argv, &b.cfg);
+	if (!login_cluster(&b.cfg.login, &b.cluster)) {
+		report_error("%s", b.cfg.login.error);
 		return EXIT_USAGE;
 	}
 	b.run = clock_ns(CLOCK_REALTIME);
-	ret = b.cfg.keys || find_client(&b) ? run(&b) : EXIT_USAGE;
-	explicit_bzero(b.key, sizeof(b.key));
+	ret = run(&b);
 	pbft_cluster_close(b.cluster);
 	return ret;
 }

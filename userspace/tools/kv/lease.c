@@ -1,21 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /* pbft-kv lease: grants, renews, revokes and shows leases. Ids are hex, as in etcdctl. */
-#include "lib/util/number.h"
 #include "mvcc.h"
 
 #define ID	"%016llx"
 
-bool parse_ttl(const char *text, s64 *ttl)
+const char *parse_ttl(void *seconds, const char *text)
 {
-	u64 ns;
+	u64 ns = 0;
+	const char *expected = parse_value(&ns, text, SECONDS(1, TIME_LIMIT));
 
-	if (pbft_seconds_from_text(&ns, text, 1000000000) && ns) {
-		*ttl = DIV_ROUND_UP(ns, 1000000000);
-		return true;
-	}
-	report_error("the TTL \"%s\" is neither a number of seconds nor a time such as 5min, above 0 and up to 1000000000 s",
-		     text);
-	return false;
+	*(s64 *)seconds = DIV_ROUND_UP(ns, NSEC_PER_SEC);
+	return expected;
 }
 
 static void print_lease(const struct pbft_mvcc_response *res)
@@ -89,8 +84,8 @@ static bool parse_request(int argc, char **argv, struct pbft_mvcc_request *rq)
 	}
 	rq->flags = rq->type == PBFT_MVCC_LEASE ? PBFT_MVCC_KEYS_ONLY : 0;
 	if (rq->type == PBFT_MVCC_GRANT)
-		return parse_ttl(argv[1], &rq->ttl);
-	return argc == 1 || take_lease(argv[1], &rq->lease);
+		return take_argument("the TTL", argv[1], parse_ttl, &rq->ttl);
+	return argc == 1 || take_argument("the lease", argv[1], parse_lease, &rq->lease);
 }
 
 int cmd_lease(struct tool *t, int argc, char **argv)

@@ -4,7 +4,6 @@
 
 #include "lib/cli/output.h"
 #include "lib/util/escape.h"
-#include "lib/util/number.h"
 #include "mvcc.h"
 
 #define PAGE_KEYS	256
@@ -70,28 +69,28 @@ bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_re
 	return false;
 }
 
-bool take_lease(const char *text, s64 *id)
+const char *parse_lease(void *id, const char *text)
 {
 	const size_t digits = strspn(text, "0123456789abcdefABCDEF");
 
-	*id = strtoull(text, NULL, 16);
-	if (digits && digits <= 16 && !text[digits] && *id)
-		return true;
-	report_error("the lease \"%s\" is not an id: give the 1 to 16 hexadecimal digits that \"lease grant\" has printed",
-		     text);
-	return false;
+	*(s64 *)id = strtoull(text, NULL, 16);
+	if (digits && digits <= 16 && !text[digits] && *(s64 *)id)
+		return NULL;
+	return "an id: give the 1 to 16 hexadecimal digits that \"lease grant\" has printed";
 }
 
-bool take_number(const char *what, const char *text, s64 *number)
+const char *parse_positive(void *number, const char *text)
 {
-	u64 n;
+	return parse_value(number, text, NUMBER(1, S64_MAX));
+}
 
-	if (pbft_number_from_text(&n, text, S64_MAX) && n) {
-		*number = n;
-		return true;
-	}
-	report_error("%s \"%s\" is not a positive number", what, text);
-	return false;
+bool take_argument(const char *what, const char *text, typeof(parse_lease) *parse, s64 *to)
+{
+	const char *expected = parse(to, text);
+
+	if (expected)
+		report_error("%s \"%s\" is not %s", what, text, expected);
+	return !expected;
 }
 
 void print_field(struct pbft_slice s)
@@ -317,6 +316,6 @@ int cmd_compact(struct tool *t, int argc, char **argv)
 {
 	struct pbft_mvcc_request rq = { .type = PBFT_MVCC_COMPACT };
 
-	return take_number("the revision", argv[0], &rq.revision) ? mvcc_request(t, &rq, NULL) :
-								    EXIT_USAGE;
+	return take_argument("the revision", argv[0], parse_positive, &rq.revision) ?
+	       mvcc_request(t, &rq, NULL) : EXIT_USAGE;
 }

@@ -17,9 +17,12 @@ bool runs_mvcc(struct tool *t, u64 timeout);
 /* Set the range of @rq from KEY [END] and --prefix. @buf must live as long as @rq. */
 bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_request *rq,
 		u8 buf[PBFT_MVCC_KEY_MAX + 1]);
-bool take_lease(const char *text, s64 *id);
-bool take_number(const char *what, const char *text, s64 *number);
-bool parse_ttl(const char *text, s64 *ttl);
+/* These store an s64, and return as the parsers of lib/cli/values.h do. */
+const char *parse_lease(void *id, const char *text);
+const char *parse_ttl(void *seconds, const char *text);
+const char *parse_positive(void *number, const char *text);
+/* Parse a command's argument with one of them. Return false after reporting an error. */
+bool take_argument(const char *what, const char *text, typeof(parse_lease) *parse, s64 *to);
 
 /* Print a tab, and then the untrusted bytes @s, escaped so that they stay on one line. */
 void print_field(struct pbft_slice s);

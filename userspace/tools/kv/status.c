@@ -21,18 +21,18 @@ int cmd_status(struct tool *t, int argc, char **argv)
 {
 	struct pbft_health health;
 	bool shown = waiting(t);
-	int ret = pbft_cluster_health(t->cluster, t->id, t->key,
+	int ret = pbft_cluster_health(t->cluster, t->login.id, t->login.key,
 				      min_t(u64, t->timeout ?: QUERY_TIMEOUT, QUERY_TIMEOUT),
 				      &health);
 
 	waited(shown);
 	if (ret) {
-		report_error("client %u: %s", t->id, pbft_client_strerror(ret));
+		report_error("client %u: %s", t->login.id, pbft_client_strerror(ret));
 		return EXIT_USAGE;
 	}
 	print_health(&health);
 	if (!any_answered(&health))
 		report_error("no replica answers client %u; they also ignore a client whose key was revoked or replaced",
-			     t->id);
+			     t->login.id);
 	return health.works ? EXIT_DONE : EXIT_CLUSTER;
 }

@@ -14,6 +14,7 @@
 
 #include "records.h"
 #include "lib/cli/cli.h"
+#include "lib/cli/connect.h"
 
 #define DPKG_STATUS	"/var/lib/dpkg/status"
 
@@ -27,8 +28,7 @@ enum exit_code {
 
 struct tool {
 	struct pbft_cluster *cluster;
-	u32 id;
-	u8 key[32];		/* wiped once the client has been opened */
+	struct login login;
 	struct pbft_client *client;	/* NULL for "pbft-kv status", which needs no session */
 	struct pbft_open_client *open;	/* used instead of @client with --open */
 	struct pbft_mvcc *mvcc;		/* the client of the service mvcc, which uses @client */

@@ -6,8 +6,9 @@
 #include "tools/pbftctl/common/pbftctl.h"
 
 struct journal_args {
-	const char *path, *mode, *size;
+	const char *path, *mode;
 	u64 bytes;
+	bool has_size;
 	enum pbft_journal_prior was;
 };
 
@@ -15,15 +16,11 @@ struct journal_args {
 static int check_journal(const struct command *cmd, struct journal_args *a,
 			 struct pbft_nl_up *up)
 {
-	a->bytes = PBFT_JOURNAL_SIZE_DEFAULT;
 	up->journal_mode = a->path ? PBFT_JOURNAL_SYNC : PBFT_JOURNAL_NONE;
 	if (a->mode && pbft_journal_mode_from_text(&up->journal_mode, a->mode))
 		return usage_error(cmd, "--journal-mode %s: neither none, async nor sync",
 				   a->mode);
-	if (a->size && pbft_journal_size_from_text(&a->bytes, a->size))
-		return usage_error(cmd, "--journal-size %s: not a size of at least 16M, such as 64M or 1G",
-				   a->size);
-	if (!a->path && (up->journal_mode != PBFT_JOURNAL_NONE || a->size))
+	if (!a->path && (up->journal_mode != PBFT_JOURNAL_NONE || a->has_size))
 		return usage_error(cmd, "--journal is missing: give the path of the journal");
 	if (a->path && up->journal_mode == PBFT_JOURNAL_NONE)
 		return usage_error(cmd, "--journal %s contradicts --journal-mode none",
@@ -46,12 +43,13 @@ static int open_journal(const struct command *cmd, struct journal_args *a,
 static int run_up(const struct command *cmd, int argc, char **argv)
 {
 	struct pbft_nl_up up = { .journal_fd = -1 };
-	struct journal_args journal = { 0 };
+	struct journal_args journal = { .bytes = PBFT_JOURNAL_SIZE_DEFAULT };
 	const struct opt opts[] = {
 		{ .name = "genesis", .flag = &up.genesis },
 		{ .name = "journal", .value = &journal.path },
 		{ .name = "journal-mode", .value = &journal.mode },
-		{ .name = "journal-size", .value = &journal.size },
+		{ .name = "journal-size", .number = &journal.bytes,
+		  .range = SIZE(PBFT_JOURNAL_MIN, S64_MAX), .given = &journal.has_size },
 	};
 	const char *name = NULL;
 	struct pbft_nl *nl;
@@ -119,7 +117,7 @@ static int run_rotate_key(const struct command *cmd, int argc, char **argv)
 
 	if (parse_args(cmd, argc, argv, NULL, 0, pos, 2, 2))
 		return EXIT_USAGE;
-	if (!pbft_number_from_text(&id, pos[1], 255))
+	if (parse_value(&id, pos[1], NUMBER(0, 255)))
 		return usage_error(cmd, "%s: a key generation is a number from 0 to 255",
 				   pos[1]);
 	if (open_replica(cmd, pos[0], &nl))

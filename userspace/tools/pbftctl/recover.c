@@ -55,18 +55,17 @@ static int recover(const struct command *cmd, const char *name, bool wait,
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	const char *name = NULL, *timeout = NULL;
+	const char *name = NULL;
+	u64 deadline = 0;
 	bool wait = false;
 	const struct opt opts[] = {
 		{ .name = "wait", .flag = &wait },
-		{ .name = "timeout", .value = &timeout },
+		TIMEOUT_OPTION(&deadline),
 	};
-	u64 deadline;
 
-	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 1, 1) ||
-	    get_deadline(cmd, timeout, &deadline))
+	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 1, 1))
 		return EXIT_USAGE;
-	if (timeout && !wait)
+	if (deadline && !wait)
 		return usage_error(cmd, "--timeout without --wait");
 	return recover(cmd, name, wait, deadline);
 }

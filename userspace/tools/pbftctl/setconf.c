@@ -9,7 +9,9 @@
 
 struct setconf_args {
 	const char *pos[2];	/* the positional arguments NAME and CLUSTERFILE */
-	const char *key, *self, *service, *null_reply, *listen;
+	const char *key, *self, *service;
+	struct sockaddr_storage listen;
+	bool has_null_reply;
 };
 
 static int get_self(const struct command *cmd, const struct setconf_args *a,
@@ -20,7 +22,7 @@ static int get_self(const struct command *cmd, const struct setconf_args *a,
 	u64 id;
 
 	if (a->self && strcmp(a->self, "auto")) {
-		if (!pbft_number_from_text(&id, a->self, PBFT_N_MAX - 1))
+		if (parse_value(&id, a->self, NUMBER(0, PBFT_N_MAX - 1)))
 			return usage_error(cmd, "--self %s: not a replica id or \"auto\"",
 					   a->self);
 		*self = id;
@@ -40,8 +42,6 @@ static int get_self(const struct command *cmd, const struct setconf_args *a,
 static int get_service(const struct command *cmd, const struct setconf_args *a,
 		       struct pbft_nl_setup *setup)
 {
-	u64 n;
-
 	if (!a->service || !strcmp(a->service, "daemon"))
 		setup->service = PBFT_SERVICE_DAEMON;
 	else if (!strcmp(a->service, "null"))
@@ -49,28 +49,19 @@ static int get_service(const struct command *cmd, const struct setconf_args *a,
 	else
 		return usage_error(cmd, "--service %s: neither daemon nor null",
 				   a->service);
-	if (!a->null_reply)
-		return 0;
-	if (setup->service != PBFT_SERVICE_NULL)
+	if (a->has_null_reply && setup->service != PBFT_SERVICE_NULL)
 		return usage_error(cmd, "--null-reply goes with --service null");
-	if (!pbft_number_from_text(&n, a->null_reply, PBFT_OP_MAX))
-		return usage_error(cmd, "--null-reply %s: not a number of bytes up to %u",
-				   a->null_reply, PBFT_OP_MAX);
-	setup->null_reply = n;
 	return 0;
 }
 
 static int get_listen(const struct command *cmd, const struct setconf_args *a,
 		      const struct pbft_cluster *c, u32 self, struct sockaddr_storage *addr)
 {
-	struct sockaddr_storage given = { 0 };
 	const char *wrong;
 
-	if (a->listen && !pbft_listen_from_text(&given, a->listen))
-		return usage_error(cmd, "--listen %s: not a numeric ADDRESS[:PORT]", a->listen);
 	resolve_cluster(cmd, c);
 	/* If @self is out of range, leave it to the module to report that. */
-	wrong = self < c->n_replicas ? pbft_listen_address(c, &c->replicas[self], &given, addr) :
+	wrong = self < c->n_replicas ? pbft_listen_address(c, &c->replicas[self], &a->listen, addr) :
 				       NULL;
 	return wrong ? failed(cmd, "%s", wrong) : 0;
 }
@@ -108,14 +99,15 @@ static int apply(const struct command *cmd, const struct setconf_args *a,
 static int run(const struct command *cmd, int argc, char **argv)
 {
 	struct setconf_args a = { 0 };
+	struct pbft_nl_setup setup = { 0 };
 	const struct opt opts[] = {
 		{ .name = "key", .value = &a.key },
 		{ .name = "self", .value = &a.self },
-		{ .name = "listen", .value = &a.listen },
+		{ .name = "listen", .parse = parse_daemon_address, .to = &a.listen },
 		{ .name = "service", .value = &a.service },
-		{ .name = "null-reply", .value = &a.null_reply },
+		{ .name = "null-reply", .number32 = &setup.null_reply,
+		  .range = SIZE(0, PBFT_OP_MAX), .given = &a.has_null_reply },
 	};
-	struct pbft_nl_setup setup = { 0 };
 	struct pbft_cluster c;
 	int rc;
 

@@ -96,15 +96,14 @@ static int step_down(const struct command *cmd, struct pbft_nl *nl, const char *
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	const char *name = NULL, *timeout = NULL;
-	const struct opt opts[] = { { .name = "timeout", .value = &timeout } };
+	const char *name = NULL;
+	u64 deadline = 0;
+	const struct opt opts[] = { TIMEOUT_OPTION(&deadline) };
 	struct pbft_nl_instance *in;
 	struct pbft_nl *nl;
-	u64 deadline;
 	int rc;
 
-	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1) ||
-	    get_deadline(cmd, timeout, &deadline))
+	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1))
 		return EXIT_USAGE;
 	rc = default_instance(cmd, &name) ?: open_replica(cmd, name, &nl);
 	if (rc)

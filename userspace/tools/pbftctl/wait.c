@@ -25,7 +25,6 @@
 /* How long to wait for a userspace replica to start, if there is no --timeout. */
 #define START_TIME	(30 * NSEC_PER_SEC)
 /* The largest --timeout in seconds. It is small enough that the deadline cannot overflow. */
-#define TIMEOUT_MAX	1000000000
 
 struct wanted {
 	const struct command *cmd;
@@ -187,34 +186,9 @@ static int wait_for(struct wanted *w, struct pbft_nl *nl,
 	return rc;
 }
 
-static int get_number(const struct wanted *w, const char *name, const char *text,
-		      bool *has, u64 *value)
-{
-	if (!text)
-		return 0;
-	*has = true;
-	if (pbft_number_from_text(value, text, U64_MAX))
-		return 0;
-	return usage_error(w->cmd, "--%s %s: not a number", name, text);
-}
-
-int get_deadline(const struct command *cmd, const char *timeout, u64 *deadline)
-{
-	u64 ns = 0;
-
-	*deadline = 0;
-	if (!timeout)
-		return 0;
-	if (!pbft_seconds_from_text(&ns, timeout, TIMEOUT_MAX))
-		return usage_error(cmd, "--timeout %s: neither a number of seconds up to %u nor a time such as 500ms",
-				   timeout, TIMEOUT_MAX);
-	*deadline = now_ns() + ns;
-	return 0;
-}
-
 static int parse(struct wanted *w, int argc, char **argv)
 {
-	const char *view = NULL, *seq = NULL, *stable = NULL, *timeout = NULL;
+	const struct range any = NUMBER(0, U64_MAX);
 	const struct opt opts[] = {
 		{ .name = "active", .flag = &w->active },
 		{ .name = "voting", .flag = &w->voting },
@@ -222,18 +196,13 @@ static int parse(struct wanted *w, int argc, char **argv)
 		{ .name = "recovered", .flag = &w->recovered },
 		{ .name = "released", .flag = &w->released },
 		{ .name = "progress", .flag = &w->progress },
-		{ .name = "view", .value = &view },
-		{ .name = "seq", .value = &seq },
-		{ .name = "stable", .value = &stable },
-		{ .name = "timeout", .value = &timeout },
+		{ .name = "view", .number = &w->view, .range = any, .given = &w->has_view },
+		{ .name = "seq", .number = &w->seq, .range = any, .given = &w->has_seq },
+		{ .name = "stable", .number = &w->stable, .range = any, .given = &w->has_stable },
+		TIMEOUT_OPTION(&w->deadline),
 	};
 
-	if (parse_args(w->cmd, argc, argv, opts, ARRAY_SIZE(opts), &w->name, 1,
-		       1) ||
-	    get_number(w, "view", view, &w->has_view, &w->view) ||
-	    get_number(w, "seq", seq, &w->has_seq, &w->seq) ||
-	    get_number(w, "stable", stable, &w->has_stable, &w->stable) ||
-	    get_deadline(w->cmd, timeout, &w->deadline))
+	if (parse_args(w->cmd, argc, argv, opts, ARRAY_SIZE(opts), &w->name, 1, 1))
 		return EXIT_USAGE;
 	if (!w->active && !w->voting && !w->synced && !w->recovered &&
 	    !w->has_view && !w->has_seq && !w->has_stable)

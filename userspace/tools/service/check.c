@@ -7,7 +7,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +14,6 @@
 #include "check.h"
 #include "lib/util/clock.h"
 #include "lib/cli/output.h"
-#include "lib/cli/version.h"
 #include "services/exec/command.h"
 #include "services/exec/options.h"
 
@@ -40,7 +38,7 @@ static const char usage[] =
 PBFT_SERVICE_OPTIONS_HELP
 "      --json                print the result and errors as JSON\n"
 "  -h, --help\n"
-"      --version\n"
+"  -V, --version\n"
 "\n"
 "Exit status: 0 the runs match; 1 they differ; 2 the check could not be completed.\n";
 
@@ -228,56 +226,25 @@ static int check(struct check *c, const char *path)
 
 /* ---- the command line ------------------------------------------------------------------------- */
 
-static int bad_usage(const char *what, const char *value)
+/* Parse the command line, and return the path of the recorded operations. */
+static const char *parse(struct pbft_run_opts *o, int argc, char **argv)
 {
-	report_error("%s%s%s; try pbft-service-check --help", what, value ? ": " : "", value ?: "");
-	return FAILED;
-}
+	const struct opt opts[] = { PBFT_SERVICE_OPTIONS(o), { "json", .flag = &wants_json } };
+	struct command_line cl = { OPTIONS(opts), .help = usage, .lost_status = FAILED };
 
-/* Parse the command line. Return -1 to continue, or else the exit status. */
-static int parse(struct pbft_run_opts *o, int argc, char **argv)
-{
-	static const struct option options[] = {
-		PBFT_SERVICE_OPTIONS,
-		{ "json", no_argument, NULL, 'J' },
-		{ "help", no_argument, NULL, 'h' },
-		{ "version", no_argument, NULL, 'V' },
-		{ }
-	};
-	const char *wrong;
-	int opt;
-
-	find_json(argc, argv, ":h", options, 'J');
-	while ((opt = getopt_long(argc, argv, ":h", options, NULL)) != -1) {
-		if (opt == 'J')
-			continue;
-		if (opt == 'h') {
-			fputs(usage, stdout);
-			return SAME;
-		}
-		if (opt == 'V') {
-			pbft_print_version("pbft-service-check");
-			return SAME;
-		}
-		if (opt == '?' || opt == ':') {
-			wrong_option(opt, argv, options);
-			return FAILED;
-		}
-		wrong = pbft_service_option(o, opt, optarg);
-		if (wrong)
-			return bad_usage(wrong, optarg);
-	}
-	if (argc - optind != 2)
-		return bad_usage("a service and a file are needed", NULL);
-	if (!pbft_is_command(argv[optind]))
-		return bad_usage("a service is exec:COMMAND or a path such as ./counter.so", argv[optind]);
-	o->service = argv[optind];
-	return -1;
+	read_options(&cl, argc, argv, 2);
+	if (cl.n_args < 2)
+		bad_usage("a service and a file are needed");
+	o->service = cl.args[0];
+	if (!pbft_is_command(o->service))
+		bad_usage("a service is exec:COMMAND or a path such as ./counter.so: %s", o->service);
+	return cl.args[1];
 }
 
 int main(int argc, char **argv)
 {
 	static struct check c;
+	const char *path;
 	int rc;
 	u32 i;
 
@@ -285,13 +252,11 @@ int main(int argc, char **argv)
 	pbft_output_begin();
 	signal(SIGPIPE, SIG_IGN);
 	c.first.opts = PBFT_RUN_DEFAULTS;
-	rc = parse(&c.first.opts, argc, argv);
-	if (rc < 0) {
-		c.second.opts = c.first.opts;
-		c.second.opts.perturb = true;
-		progress_begin("executing");
-		rc = check(&c, argv[optind + 1]);
-	}
+	path = parse(&c.first.opts, argc, argv);
+	c.second.opts = c.first.opts;
+	c.second.opts.perturb = true;
+	progress_begin("executing");
+	rc = check(&c, path);
 	side_close(&c.first);
 	side_close(&c.second);
 	pbft_recorded_close(&c.file);

@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "frames.h"
+#include "lib/cli/options.h"
 #include "lib/cli/output.h"
 #include "lib/cli/version.h"
+#include "lib/util/escape.h"
 
 #define BATCH_HEAD	17	/* bytes of the type letter, the sequence number and the time */
 #define REQUEST_HEAD	8	/* bytes of the client id and the operation's length */
@@ -272,30 +274,34 @@ static int output_status(void)
 int main(int argc, char **argv)
 {
 	struct running r = { .op.calls = &calls };
+	struct command_line cl = { 0 };
+	const enum parsed parsed = parse_options(&cl, argc, argv);
 	uint8_t *frame;
 	uint32_t len;
 
 	pbft_output_begin();
-	if (argc == 2 && !strcmp(argv[1], "--version")) {
+	if (parsed == PARSED_VERSION) {
 		pbft_print_version("pbft-service");
 		return output_status();
 	}
-	if (argc == 2 && (!strcmp(argv[1], "--help") || !strcmp(argv[1], "-h"))) {
+	if (parsed == PARSED_HELP) {
 		puts("usage: pbft-service FILE.so\n"
 		     "\n"
 		     "Run a service written in C. pbftd starts this program for its option\n"
 		     "--service ./FILE.so. See Documentation/develop/services.rst.\n"
 		     "\n"
 		     "  -h, --help\n"
-		     "      --version");
+		     "  -V, --version");
 		return output_status();
 	}
-	if (argc != 2 || argv[1][0] == '-')
+	if (parsed == PARSED_ERROR)
+		errx(2, "%s", pbft_escaped(cl.error, strlen(cl.error)));
+	if (cl.n_args != 1 || cl.args[0][0] == '-')
 		errx(2, "one argument is needed: a service, FILE.so");
 	if (isatty(STDIN_FILENO))
-		errx(2, "only pbftd starts this program; run pbftd --service %s", argv[1]);
+		errx(2, "only pbftd starts this program; run pbftd --service %s", cl.args[0]);
 	frames_begin();
-	load(argv[1]);
+	load(cl.args[0]);
 	hello();
 	while ((frame = frame_take(&len))) {
 		execute_batch(&r, frame, len);

@@ -116,15 +116,14 @@ static void report(const struct database *db, u64 before, u64 after)
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	const char *name = NULL, *path = NULL, *timeout = NULL;
+	const char *name = NULL, *path = NULL;
+	u64 deadline = now_ns() + 600 * NSEC_PER_SEC, before;
 	const struct opt opts[] = {
 		{ .name = "db", .value = &path },
-		{ .name = "timeout", .value = &timeout },
+		TIMEOUT_OPTION(&deadline),
 	};
 	struct database db;
-	u64 deadline, before;
 	int dir, rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 1, 1) ?:
-		      get_deadline(cmd, timeout ?: "10min", &deadline) ?:
 		      find_database(&db, cmd, name, path);
 
 	if (rc)

@@ -8,12 +8,11 @@
 #include <unistd.h>
 
 #include "database.h"
-#include "lib/cli/default_paths.h"
 #include "output_file.h"
 #include "snapshot/attest.h"
 #include "store/offline.h"
 
-#define TIMEOUT	"60"
+#define TIMEOUT	(60 * NSEC_PER_SEC)
 #define NICE	10	/* added to our nice value, so that a running replica has priority */
 
 int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_file *f)
@@ -153,18 +152,17 @@ static int save(struct database *db, struct output_file *out, bool last, u64 dea
 
 static int run_save(const struct command *cmd, int argc, char **argv)
 {
-	const char *pos[2] = { 0 }, *dir = NULL, *timeout = NULL;
+	const char *pos[2] = { 0 }, *dir = NULL;
+	u64 deadline = now_ns() + TIMEOUT;
 	bool last = false;
 	const struct opt opts[] = {
 		{ .name = "db", .value = &dir },
 		{ .name = "last-checkpoint", .flag = &last },
-		{ .name = "timeout", .value = &timeout },
+		TIMEOUT_OPTION(&deadline),
 	};
 	struct output_file out;
 	struct database db;
-	u64 deadline;
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), pos, 2, 2) ?:
-		 get_deadline(cmd, timeout ?: TIMEOUT, &deadline) ?:
 		 find_database(&db, cmd, pos[0], dir);
 
 	if (rc)
@@ -183,22 +181,6 @@ static int run_save(const struct command *cmd, int argc, char **argv)
 }
 
 /* ---- verify ---------------------------------------------------------------------------- */
-
-static int open_client(const struct command *cmd, const struct pbft_cluster *c, const char *given,
-		       struct pbft_client **client)
-{
-	u8 key[32], public_key[32];
-	char err[512];
-	const char *path = pbft_find_client_key(given, "-k FILE", err, sizeof(err));
-	int rc = path ? load_key(cmd, key, public_key, path) : usage_error(cmd, "%s", err);
-	u32 id;
-
-	if (!rc && pbft_find_client(c, key, &id, err, sizeof(err)))
-		rc = failed(cmd, "%s: %s", path, err);
-	rc = rc ?: pbft_client_open(client, c, id, key);
-	explicit_bzero(key, sizeof(key));
-	return rc < 0 ? failed(cmd, "%s", pbft_client_strerror(rc)) : rc;
-}
 
 static int ask_cluster(const struct command *cmd, struct pbft_client *client,
 		       const struct pbft_snap_info *info, u64 timeout)
@@ -239,7 +221,8 @@ static int check_epoch(const struct command *cmd, const struct pbft_cluster *c,
 static int attest(const struct command *cmd, const struct pbft_cluster *c, const char *key_path,
 		  const struct pbft_snap_info *info, u64 timeout)
 {
-	struct pbft_client *client = NULL;
+	struct login l = { .cluster_file = c->path, .key_file = key_path };
+	struct pbft_client *client;
 	int rc;
 
 	if (c->cfg.cluster != info->cluster)
@@ -248,28 +231,29 @@ static int attest(const struct command *cmd, const struct pbft_cluster *c, const
 	if (c->cfg.epoch == info->epoch && info->head.seq % c->cfg.k)
 		return failed(cmd, "the file is intact, but replicas confirm only checkpoints, and batch %" PRIu64 " is not one: save a running replica, or use --last-checkpoint",
 			      info->head.seq);
-	rc = open_client(cmd, c, key_path, &client) ?: ask_cluster(cmd, client, info, timeout);
+	if (!login_key(&l) || !login_client(&l, c, NULL, &client))
+		return login_failed(cmd, &l);
+	rc = ask_cluster(cmd, client, info, timeout);
 	pbft_client_close(client);
 	return rc;
 }
 
 static int run_verify(const struct command *cmd, int argc, char **argv)
 {
-	const char *path = NULL, *cluster = NULL, *key = NULL, *timeout = NULL;
+	const char *path = NULL, *cluster = NULL, *key = NULL;
+	const u64 began = now_ns();
+	u64 deadline = began + TIMEOUT;
 	const struct opt opts[] = {
 		{ .name = "cluster", .letter = 'c', .value = &cluster },
 		{ .name = "key", .letter = 'k', .value = &key },
-		{ .name = "timeout", .value = &timeout },
+		TIMEOUT_OPTION(&deadline),
 	};
 	struct pbft_snap_info info = { 0 };
 	enum confirmed confirmed = CONFIRMED_NOTHING;
-	const u64 began = now_ns();
 	struct pbft_cluster c = { 0 };
 	struct pbft_snap_file f;
 	char err[PBFT_ERR_MAX];
-	u64 deadline;
-	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1) ?:
-		 get_deadline(cmd, timeout ?: TIMEOUT, &deadline);
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1);
 
 	if (!rc && (cluster || key))
 		rc = find_cluster(cmd, &c, cluster);
@@ -296,7 +280,7 @@ static int parse_clients(const struct command *cmd, const struct values *given, 
 	u64 id;
 
 	for (int i = 0; i < given->count; i++) {
-		if (!pbft_number_from_text(&id, given->v[i], PBFT_CLIENT_ID_MAX))
+		if (parse_value(&id, given->v[i], NUMBER(0, PBFT_CLIENT_ID_MAX)))
 			return usage_error(cmd, "--new-client %s: not a client id", given->v[i]);
 		ids[i] = id;
 	}
@@ -352,7 +336,7 @@ static const struct command actions[] = {
 		"  --db DIR           the database, if NAME is an instance and not a systemd service\n"
 		"  --last-checkpoint  save the last checkpoint instead, without waiting\n"
 		"  --timeout SECONDS  exit with status 3 if the checkpoint is not reached\n"
-		"                     within this time; default " TIMEOUT "\n",
+		"                     within this time; default 60\n",
 		.run = run_save,
 	}, {
 		.name = "snapshot verify",
@@ -364,7 +348,7 @@ static const struct command actions[] = {
 		"                      from\n"
 		"  -k, --key FILE      the private key of a client\n"
 		"  --timeout SECONDS   exit with status 3 if the cluster does not answer within\n"
-		"                      this time; default " TIMEOUT "\n",
+		"                      this time; default 60\n",
 		.run = run_verify,
 	}, {
 		.name = "snapshot restore",

@@ -3,6 +3,7 @@
 #ifndef PBFT_TOOLS_PBFTCTL_COMMON_PBFTCTL_H
 #define PBFT_TOOLS_PBFTCTL_COMMON_PBFTCTL_H
 
+#include "lib/cli/connect.h"
 #include "lib/config/cluster.h"
 #include "lib/crypto/crypto.h"
 #include "lib/netlink/netlink.h"
@@ -46,27 +47,13 @@ int failed(const struct command *cmd, const char *fmt, ...)
 int usage_error(const struct command *cmd, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 
-/* A command-line option --name. It takes a value unless @flag is set. */
-struct opt {
-	const char *name;
-	char letter;			/* the option's short form, such as 'o'; 0: none */
-	const char **value;
-	bool *flag;
-	struct values *values;		/* set for an option that may be repeated */
-};
-
-#define VALUES_MAX	32
-
-struct values {
-	int count;
-	const char *v[VALUES_MAX];
-};
-
-#define OPTS_MAX	12
+/* The option --timeout, which sets a CLOCK_MONOTONIC *@deadline. */
+#define TIMEOUT_OPTION(deadline)	{ "timeout", .parse = parse_deadline, .to = (deadline) }
+const char *parse_deadline(void *deadline, const char *text);
 
 /*
  * Parse the options, which may be at any position, and store @min to @max positional arguments in
- * @pos. Return 0 or EXIT_USAGE. --help prints the help and exits, and --json sets wants_json.
+ * @pos. Return 0 or EXIT_USAGE. --help and --version exit, and --json sets wants_json.
  */
 int parse_args(const struct command *cmd, int argc, char **argv,
 	       const struct opt *opts, int n_opts, const char **pos, int min,
@@ -95,6 +82,8 @@ int load_client_key(const struct command *cmd, u8 private_key[32], u8 public_key
 		    const char *path);
 int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
 	     const char *path);
+/* Report the error of a step of @l. Return EXIT_USAGE if there is no key file, else EXIT_FAILED. */
+int login_failed(const struct command *cmd, const struct login *l);
 /* Get the instance @name, and report an error if that fails. */
 int get_instance(const struct command *cmd, struct pbft_nl *nl,
 		 const char *name, struct pbft_nl_instance **in);
@@ -154,11 +143,6 @@ int load_change(const struct command *cmd, struct pbft_change *ch, struct key_pr
 
 /* ---- wait.c --------------------------------------------------------------- */
 
-/*
- * Convert the value of --timeout to a CLOCK_MONOTONIC *@deadline, which is 0 if @timeout is NULL.
- * Return 0 or EXIT_USAGE.
- */
-int get_deadline(const struct command *cmd, const char *timeout, u64 *deadline);
 /* Wait until the instance has finished its proactive recovery, or has gone down. */
 int wait_recovered(const struct command *cmd, const char *name, u64 deadline);
 

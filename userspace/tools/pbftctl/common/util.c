@@ -2,13 +2,12 @@
 /* pbftctl: error messages, argument parsing, and the files and sockets that all commands open. */
 #include <errno.h>
 #include <fcntl.h>
-#include <getopt.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/cli/default_paths.h"
+#include "lib/cli/version.h"
 #include "lib/config/resolve.h"
 #include "pbftctl.h"
 
@@ -44,84 +43,49 @@ int usage_error(const struct command *cmd, const char *fmt, ...)
 	return EXIT_USAGE;
 }
 
-#define OPT_JSON	(256 + OPTS_MAX)
-
 static void print_help(const struct command *cmd)
 {
 	printf("usage: pbftctl %s %s\n%s\n", cmd->name, cmd->args, cmd->summary);
 	if (cmd->help)
 		printf("\n%s", cmd->help);
-	exit(finish(cmd, EXIT_OK));
 }
 
-static int parse_opt(const struct command *cmd, const struct opt *o,
-		     const char *arg)
+const char *parse_deadline(void *deadline, const char *text)
 {
-	if (o->flag) {
-		*o->flag = true;
-		return 0;
-	}
-	if (o->values) {
-		if (o->values->count == VALUES_MAX)
-			return usage_error(cmd, "--%s is given more than %d times",
-					   o->name, VALUES_MAX);
-		o->values->v[o->values->count++] = arg;
-		return 0;
-	}
-	if (*o->value)
-		return usage_error(cmd, "--%s is given twice", o->name);
-	*o->value = arg;
-	return 0;
+	const char *expected = parse_value(deadline, text, SECONDS(0, TIME_LIMIT));
+
+	*(u64 *)deadline += now_ns();
+	return expected;
 }
 
 int parse_args(const struct command *cmd, int argc, char **argv,
 	       const struct opt *opts, int n_opts, const char **pos, int min,
 	       int max)
 {
-	struct option longs[OPTS_MAX + 3] = { 0 };
-	char shorts[3 + 2 * OPTS_MAX] = ":h";
-	int i, c;
+	struct opt all[n_opts + 1];
+	struct command_line cl = { all, n_opts + 1, .once = true };
 
-	for (i = 0; i < n_opts; i++) {
-		longs[i].name = opts[i].name;
-		longs[i].has_arg = opts[i].flag ? no_argument : required_argument;
-		longs[i].val = 256 + i;
-		if (opts[i].letter)
-			sprintf(shorts + strlen(shorts), "%c%s", opts[i].letter,
-				opts[i].flag ? "" : ":");
+	for (int i = 0; i < n_opts; i++)
+		all[i] = opts[i];
+	all[n_opts] = (struct opt){ "json", .flag = &wants_json };
+	switch (parse_options(&cl, argc, argv)) {
+	case PARSED_OK:
+		break;
+	case PARSED_ERROR:
+		return usage_error(cmd, "%s", cl.error);
+	case PARSED_HELP:
+		print_help(cmd);
+		exit(finish(cmd, EXIT_OK));
+	case PARSED_VERSION:
+		pbft_print_version("pbftctl");
+		exit(finish(cmd, EXIT_OK));
 	}
-	longs[n_opts].name = "help";
-	longs[n_opts].val = 'h';
-	longs[n_opts + 1].name = "json";
-	longs[n_opts + 1].val = OPT_JSON;
-	opterr = 0;
-	while ((c = getopt_long(argc, argv, shorts, longs, NULL)) != -1) {
-		if (c == 'h')
-			print_help(cmd);
-		if (c == OPT_JSON) {
-			wants_json = true;
-			continue;
-		}
-		if (c == ':')
-			return usage_error(cmd, "%s needs a value", argv[optind - 1]);
-		if (c == '?' && optopt > 0 && optopt < 256)
-			return usage_error(cmd, "unknown option -%c", optopt);
-		if (c == '?')
-			return usage_error(cmd, optopt ? "%s: this option takes no value" : "unknown option %s",
-					   argv[optind - 1]);
-		for (i = 0; c < 256 && i < n_opts; i++)
-			if (opts[i].letter == c)
-				c = 256 + i;
-		if (parse_opt(cmd, &opts[c - 256], optarg))
-			return EXIT_USAGE;
-	}
-	if (argc - optind < min)
+	if (cl.n_args < min)
 		return usage_error(cmd, "too few arguments");
-	if (argc - optind > max)
-		return usage_error(cmd, "too many arguments: %s",
-				   argv[optind + max]);
-	for (i = 0; i < argc - optind; i++)
-		pos[i] = argv[optind + i];
+	if (cl.n_args > max)
+		return usage_error(cmd, "too many arguments: %s", cl.args[max]);
+	for (int i = 0; i < cl.n_args; i++)
+		pos[i] = cl.args[i];
 	return 0;
 }
 
@@ -224,6 +188,11 @@ int load_client_key(const struct command *cmd, u8 private_key[32], u8 public_key
 		    const char *path)
 {
 	return load_key_by(pbft_key_load, cmd, private_key, public_key, path);
+}
+
+int login_failed(const struct command *cmd, const struct login *l)
+{
+	return (l->key_file ? failed : usage_error)(cmd, "%s", l->error);
 }
 
 int set_failed(const struct command *cmd, struct pbft_nl *nl, const char *name)

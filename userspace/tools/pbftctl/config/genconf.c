@@ -28,11 +28,12 @@ struct node_key {
 
 struct genconf {
 	const struct command *cmd;
-	const char *replicas, *weights, *clients, *dir, *id, *output;
+	const char *replicas, *weights, *dir, *id, *output;
+	u64 clients[2];		/* the first and the last id */
 	struct values set;	/* the values of --set, which are lines for [Cluster] */
 	struct node_key *nodes;
 	u32 n_nodes;
-	bool made_dir, force;
+	bool has_clients, made_dir, force;
 	char *text;		/* the text of the cluster file */
 	size_t len;
 };
@@ -68,7 +69,7 @@ static int parse_replicas(struct genconf *g)
 
 		if (eq && eq - p < (long)sizeof(id))
 			memcpy(id, p, eq - p);
-		if (!eq || !pbft_number_from_text(&v, id, PBFT_N_MAX - 1))
+		if (!eq || parse_value(&v, id, NUMBER(0, PBFT_N_MAX - 1)))
 			return usage_error(g->cmd, "--replica %.*s: not ID=ADDRESS:PORT",
 					   (int)len, p);
 		n = add_node(g, true, v);
@@ -90,31 +91,11 @@ static int parse_weights(struct genconf *g)
 	u32 i;
 
 	for (i = 0; rest && i < g->n_nodes; i++)
-		if (!pbft_number_from_text(&g->nodes[i].weight, strsep(&rest, ","), PBFT_WEIGHT_MAX) ||
-		    !g->nodes[i].weight)
+		if (parse_value(&g->nodes[i].weight, strsep(&rest, ","), NUMBER(1, PBFT_WEIGHT_MAX)))
 			break;
 	if (rest || i < g->n_nodes)
 		return usage_error(g->cmd, "--weights %s: not a number from 1 to %u for each of %u replicas",
 				   g->weights, PBFT_WEIGHT_MAX, g->n_nodes);
-	return 0;
-}
-
-/* Parse FIRST-LAST, or a single id. */
-static int parse_clients(struct genconf *g)
-{
-	const char *text = strndupa(g->clients, strcspn(g->clients, "-"));
-	const char *dash = strchr(g->clients, '-');
-	u64 first, last;
-
-	if (!pbft_number_from_text(&first, text, PBFT_CLIENT_ID_MAX) ||
-	    !pbft_number_from_text(&last, dash ? dash + 1 : text,
-				   PBFT_CLIENT_ID_MAX) || last < first)
-		return usage_error(g->cmd, "--clients %s: not FIRST-LAST", g->clients);
-	if (last - first >= PBFT_CLUSTER_CLIENTS_MAX)
-		return usage_error(g->cmd, "--clients %s: more than %u", g->clients,
-				   PBFT_CLUSTER_CLIENTS_MAX);
-	for (u64 id = first; id <= last; id++)
-		add_node(g, false, id);
 	return 0;
 }
 
@@ -289,8 +270,10 @@ static int generate(struct genconf *g)
 {
 	if (g->output && !g->force && !access(g->output, F_OK))
 		return failed(g->cmd, "%s: the file already exists; --force replaces it", g->output);
-	if (parse_replicas(g) || (g->weights && parse_weights(g)) || (g->clients && parse_clients(g)))
+	if (parse_replicas(g) || (g->weights && parse_weights(g)))
 		return EXIT_USAGE;
+	for (u64 id = g->clients[0]; g->has_clients && id <= g->clients[1]; id++)
+		add_node(g, false, id);
 	progress_begin("making keys");
 	if (make_keys(g) || make_text(g))
 		return EXIT_FAILED;
@@ -310,7 +293,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	const struct opt opts[] = {
 		{ .name = "replica", .value = &g.replicas },
 		{ .name = "weights", .value = &g.weights },
-		{ .name = "clients", .value = &g.clients },
+		{ .name = "clients", .parse = parse_client_ids, .to = g.clients, .given = &g.has_clients },
 		{ .name = "keys", .value = &g.dir },
 		{ .name = "id", .value = &g.id },
 		{ .name = "set", .values = &g.set },

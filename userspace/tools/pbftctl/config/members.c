@@ -13,19 +13,16 @@
 #include "session.h"
 #include "lib/membership/members.h"
 #include "tools/pbftctl/common/pbftctl.h"
-#include "lib/cli/default_paths.h"
 
 #define PAUSE_MS	100
-#define TIMEOUT		"180"
 
 struct connection {
 	const struct command *cmd;
-	const char *cluster_path, *key_path, *timeout;
+	struct login login;
 	bool dry_run;
 	u64 deadline;
 	struct pbft_cluster file;
 	struct pbft_client *client;
-	u32 id;				/* the client id of @client */
 	/* The path of our new private key, if the change replaces the key of @client. */
 	const char *new_key;
 	struct pbft_members m;
@@ -43,21 +40,17 @@ static void ignore_save(int err, const char *message)
 
 static int open_client(struct connection *t)
 {
-	u8 key[32], public_key[32];
-	char err[512];
-	const char *path = pbft_find_client_key(t->key_path, "-k FILE", err, sizeof(err));
-	int rc = path ? load_client_key(t->cmd, key, public_key, path) :
-			usage_error(t->cmd, "%s", err);
+	struct login *l = &t->login;
+	u8 public_key[32];
 
-	if (!rc)
+	if (!login_key(l))
+		return login_failed(t->cmd, l);
+	if (!pbft_pubkey(public_key, l->key))
 		directory_assume_key(t->cmd, &t->file, public_key);
-	if (!rc && pbft_find_client(&t->file, key, &t->id, err, sizeof(err)))
-		rc = failed(t->cmd, "%s: %s", path, err);
+	l->cluster_file = t->file.path;
 	/* end() stores the configuration, and reports a failure. */
 	pbft_cluster_on_save(&t->file, ignore_save);
-	rc = rc ?: pbft_client_open(&t->client, &t->file, t->id, key);
-	explicit_bzero(key, sizeof(key));
-	return rc < 0 ? failed(t->cmd, "%s", pbft_client_strerror(rc)) : rc;
+	return login_client(l, &t->file, NULL, &t->client) ? 0 : login_failed(t->cmd, l);
 }
 
 /*
@@ -67,17 +60,17 @@ static int open_client(struct connection *t)
 static int begin(struct connection *t, int argc, char **argv, const char **file)
 {
 	const struct opt opts[] = {
-		{ .name = "cluster", .letter = 'c', .value = &t->cluster_path },
-		{ .name = "key", .letter = 'k', .value = &t->key_path },
-		{ .name = "timeout", .value = &t->timeout },
+		{ .name = "cluster", .letter = 'c', .value = &t->login.cluster_file },
+		{ .name = "key", .letter = 'k', .value = &t->login.key_file },
+		TIMEOUT_OPTION(&t->deadline),
 		{ .name = "dry-run", .flag = &t->dry_run },
 		{ .name = "new-key", .value = &t->new_key },
 	};
 
+	t->deadline = now_ns() + ADMIN_TIMEOUT;
 	return parse_args(t->cmd, argc, argv, opts, ARRAY_SIZE(opts) - 2 * !file, file, !!file,
 			  !!file) ?:
-	       get_deadline(t->cmd, t->timeout ?: TIMEOUT, &t->deadline) ?:
-	       find_with_admins(t->cmd, &t->file, t->cluster_path) ?: open_client(t);
+	       find_with_admins(t->cmd, &t->file, t->login.cluster_file) ?: open_client(t);
 }
 
 static int end(struct connection *t, int rc)
@@ -244,10 +237,10 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 	 * The change must not revoke the client that submits it. We do not know that anybody still
 	 * has another client's key, so the next change might be impossible to submit.
 	 */
-	submitter = pbft_cluster_client(then->now, t->id);
+	submitter = pbft_cluster_client(then->now, t->login.id);
 	if (!submitter || submitter->removed)
 		return failed(t->cmd, "refused: the change revokes client %u, which submits it: submit it as a client that remains",
-			      t->id);
+			      t->login.id);
 	if (then->now->approvals > max(t->m.now->approvals, lockout_proven(ch, &t->proofs, then->now)))
 		failed(t->cmd, "warning: fewer administrators have signed this change than the next one will need");
 	return 0;
@@ -269,8 +262,8 @@ static int submit_change(struct connection *t, const struct pbft_change *ch,
 
 static bool replaces_own_key(const struct connection *t, const struct pbft_members *then)
 {
-	const struct pbft_node *was = pbft_cluster_client(t->m.now, t->id);
-	const struct pbft_node *is = pbft_cluster_client(then->now, t->id);
+	const struct pbft_node *was = pbft_cluster_client(t->m.now, t->login.id);
+	const struct pbft_node *is = pbft_cluster_client(then->now, t->login.id);
 
 	return was && is && memcmp(was->public_key, is->public_key, sizeof(is->public_key));
 }
@@ -286,12 +279,12 @@ static int check_new_key(const struct connection *t, const struct pbft_members *
 
 	if (!t->new_key)
 		return failed(t->cmd, "refused: the change replaces the key of client %u, which submits it: add --new-key FILE",
-			      t->id);
+			      t->login.id);
 	rc = load_client_key(t->cmd, key, public_key, t->new_key);
 	explicit_bzero(key, sizeof(key));
-	if (!rc && memcmp(public_key, pbft_cluster_client(then->now, t->id)->public_key, 32))
+	if (!rc && memcmp(public_key, pbft_cluster_client(then->now, t->login.id)->public_key, 32))
 		return failed(t->cmd, "refused: %s is not the key that the change gives to client %u",
-			      t->new_key, t->id);
+			      t->new_key, t->login.id);
 	return rc;
 }
 
@@ -304,7 +297,7 @@ static int submit_own_key(struct connection *t, const struct pbft_change *ch,
 {
 	const u64 call_timeout = 5 * t->file.cfg.t_base;
 	char *text = pbft_change_text(ch);
-	struct pbft_node *self = (struct pbft_node *)pbft_cluster_client(&t->file, t->id);
+	struct pbft_node *self = (struct pbft_node *)pbft_cluster_client(&t->file, t->login.id);
 	void *result = NULL;
 	u8 status;
 	u32 len;
@@ -319,8 +312,8 @@ static int submit_own_key(struct connection *t, const struct pbft_change *ch,
 	free(text);
 	pbft_client_close(t->client);
 	t->client = NULL;
-	t->key_path = t->new_key;
-	memcpy(self->public_key, pbft_cluster_client(then->now, t->id)->public_key, 32);
+	t->login.key_file = t->new_key;
+	memcpy(self->public_key, pbft_cluster_client(then->now, t->login.id)->public_key, 32);
 	snprintf(t->waits, sizeof(t->waits), "the new key is not accepted yet: see pbftctl members");
 	return open_client(t) ?: fetch(t);
 }
@@ -376,7 +369,7 @@ struct admin_session {
 };
 
 int admin_open(struct admin_session **s, const struct command *cmd, const char *cluster_path,
-	       const char *client_key, const char *timeout)
+	       const char *client_key, u64 deadline)
 {
 	struct connection *t;
 
@@ -385,9 +378,9 @@ int admin_open(struct admin_session **s, const struct command *cmd, const char *
 		return failed(cmd, "out of memory");
 	t = &(*s)->t;
 	t->cmd = cmd;
-	t->key_path = client_key;
-	return get_deadline(cmd, timeout ?: TIMEOUT, &t->deadline) ?:
-	       find_with_admins(cmd, &t->file, cluster_path) ?: open_client(t) ?: fetch(t);
+	t->login = (struct login){ .cluster_file = cluster_path, .key_file = client_key };
+	t->deadline = deadline;
+	return find_with_admins(cmd, &t->file, cluster_path) ?: open_client(t) ?: fetch(t);
 }
 
 const struct pbft_cluster *admin_cluster(const struct admin_session *s)
@@ -448,7 +441,7 @@ void admin_close(struct admin_session *s)
 	"  -c, --cluster FILE  the cluster file of the current or an earlier epoch; it is\n" \
 	"                      updated in place\n" \
 	"  -k, --key FILE      the private key of a client\n" \
-	"  --timeout SECONDS   exit with status 3 after this time; default " TIMEOUT "\n"
+	"  --timeout SECONDS   exit with status 3 after this time; default 180\n"
 
 const struct command cmd_members = {
 	.name = "members",

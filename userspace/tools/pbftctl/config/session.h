@@ -11,9 +11,11 @@
 
 struct admin_session;
 
-/* Connect to the cluster. The caller closes *@s even on failure. @timeout may be NULL. */
+#define ADMIN_TIMEOUT	(180 * NSEC_PER_SEC)
+
+/* Connect to the cluster. The caller closes *@s even on failure. */
 int admin_open(struct admin_session **s, const struct command *cmd, const char *cluster_path,
-	       const char *client_key, const char *timeout);
+	       const char *client_key, u64 deadline);
 /* Return the cluster's current configuration. It is valid until the next admin_submit(). */
 const struct pbft_cluster *admin_cluster(const struct admin_session *s);
 /* Like admin_cluster(), for the next epoch if a change is pending, and otherwise NULL. */

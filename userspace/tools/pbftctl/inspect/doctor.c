@@ -15,7 +15,7 @@
 #define TIME_DEFAULT	(5 * NSEC_PER_SEC)
 /* Seconds to wait for the local replica's answer, before reporting that it hangs. */
 #define CONTROL_TIMEOUT	8
-#define TIME_MAX	3600			/* the longest --time, in seconds */
+#define TIME_MAX	(3600 * NSEC_PER_SEC)
 
 static const char *const severities[] = { "problem", "warning", "note" };
 
@@ -244,21 +244,19 @@ static void print_last_error(const struct command *cmd, const char *name)
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	const char *name = NULL, *time = NULL, *key = NULL, *operation = NULL;
+	const char *name = NULL, *key = NULL, *operation = NULL;
+	u64 ns = TIME_DEFAULT;
 	const struct opt opts[] = {
-		{ .name = "time", .value = &time },
+		{ .name = "time", .number = &ns, .range = SECONDS(NSEC_PER_SEC, TIME_MAX) },
 		{ .name = "key", .letter = 'k', .value = &key },
 		{ .name = "operation", .value = &operation },
 	};
-	u64 ns = TIME_DEFAULT;
 	struct pbft_activity activity;
 	struct probe v;
 	int rc;
 
 	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1))
 		return EXIT_USAGE;
-	if (time && (!pbft_seconds_from_text(&ns, time, TIME_MAX) || ns < NSEC_PER_SEC))
-		return usage_error(cmd, "--time %s: not a time from 1s to 60min", time);
 	pbft_control_timeout = CONTROL_TIMEOUT;
 	rc = default_instance(cmd, &name);
 	if (rc)

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "doctor.h"
-#include "lib/cli/default_paths.h"
 #include "libpbft/audit.h"
 
 #define TIMEOUT		(3 * NSEC_PER_SEC)	/* the timeout of one operation */
@@ -120,22 +119,12 @@ static int audit(const struct doctor *d, struct pbft_client *c, struct pbft_audi
  */
 static const char *open_client(struct doctor *d, struct pbft_client **client)
 {
-	const struct pbft_cluster *c = &d->v->in->cluster;
-	static char err[512];
-	const char *path = pbft_find_client_key(d->key_path, "-k FILE", err, sizeof(err));
-	u8 key[32];
-	u32 id;
-	int rc;
+	static struct login l;
 
-	if (!path)
-		return "the check needs a client's key, by -k FILE";
-	if (pbft_key_load(path, false, key, err, sizeof(err)) ||
-	    pbft_find_client(c, key, &id, err, sizeof(err)))
-		rc = 1;
-	else
-		rc = pbft_client_open(client, c, id, key);
-	explicit_bzero(key, sizeof(key));
-	return rc > 0 ? err : rc ? pbft_client_strerror(rc) : NULL;
+	l = (struct login){ .key_file = d->key_path };
+	if (login_key(&l) && login_client(&l, &d->v->in->cluster, NULL, client))
+		return NULL;
+	return l.key_file ? l.error : "the check needs a client's key, by -k FILE";
 }
 
 /* Return why the replicas' results cannot be checked, or NULL if they can. */

@@ -9,7 +9,7 @@
 
 #include "top.h"
 
-#define INTERVAL_MAX	3600	/* the longest --interval, in seconds */
+#define INTERVAL_MAX	(3600 * NSEC_PER_SEC)
 #define ROWS_PLAIN	40	/* rows of output, besides replicas, if stdout is not a terminal */
 
 /* The sort orders. The first letter of each is its key on the keyboard. */
@@ -215,19 +215,17 @@ static int refresh_loop(struct top *t)
 static int run(const struct command *cmd, int argc, char **argv)
 {
 	static struct top t;
-	const char *name = NULL, *interval = NULL, *order = NULL;
+	const char *name = NULL, *order = NULL;
 	const struct opt opts[] = {
 		{ .name = "once", .flag = &t.once },
-		{ .name = "interval", .value = &interval },
+		{ .name = "interval", .number = &t.interval, .range = SECONDS(PROBE_ROUND, INTERVAL_MAX) },
 		{ .name = "sort", .value = &order },
 	};
 	int rc;
 
+	t.interval = NSEC_PER_SEC;
 	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1))
 		return EXIT_USAGE;
-	if (!pbft_seconds_from_text(&t.interval, interval ?: "1", INTERVAL_MAX) ||
-	    t.interval < PROBE_ROUND)
-		return usage_error(cmd, "--interval %s: not a time from 200ms to 60min", interval);
 	for (size_t i = 0; i < ARRAY_SIZE(orders); i++)
 		if (!strcmp(order ?: orders[0], orders[i]))
 			t.order = orders[i];

@@ -314,25 +314,17 @@ static int find_instance(struct trace *tr)
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	const char *client = NULL, *count = NULL, *timeout = NULL;
 	static struct trace tr;
 	const struct opt opts[] = {
-		{ .name = "client", .value = &client },
-		{ .name = "count", .value = &count },
-		{ .name = "timeout", .value = &timeout },
+		{ .name = "client", .number = &tr.client, .range = CLIENT_ID },
+		{ .name = "count", .number = &tr.count, .range = NUMBER(0, S64_MAX) },
+		TIMEOUT_OPTION(&tr.deadline),
 	};
 
 	tr.cmd = cmd;
-	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &tr.name, 1, 1) ||
-	    get_deadline(cmd, timeout, &tr.deadline))
-		return EXIT_USAGE;
-	if (client && (!pbft_number_from_text(&tr.client, client, PBFT_CLIENT_ID_MAX) ||
-		       tr.client < PBFT_CLIENT_ID_MIN))
-		return usage_error(cmd, "--client %s: a client's id is %u to %u", client,
-				   PBFT_CLIENT_ID_MIN, PBFT_CLIENT_ID_MAX);
-	if (!pbft_number_from_text(&tr.count, count ?: "1", S64_MAX))
-		return usage_error(cmd, "--count %s: not a whole number", count);
-	return find_instance(&tr) ?: trace_until_signal(&tr);
+	tr.count = 1;
+	return parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &tr.name, 1, 1) ?:
+	       find_instance(&tr) ?: trace_until_signal(&tr);
 }
 
 const struct command cmd_trace = {

@@ -80,6 +80,7 @@ static int find_voter(struct invite *v, const struct pbft_cluster *c, u64 *id)
 	char endpoint[ENDPOINT_MAX];
 	const struct pbft_node *node;
 
+	/* Not parse_value(), because 1e1 is a host name here. */
 	if (!pbft_number_from_text(id, v->replace, PBFT_N_MAX)) {
 		if (complete_endpoint(v->cmd, endpoint, v->replace))
 			return EXIT_USAGE;
@@ -235,9 +236,9 @@ static int prepare(struct invite *v, const char *machine)
 	return find_service(v);
 }
 
-static int open_session(struct invite *v, struct admin_session **s, const char *timeout)
+static int open_session(struct invite *v, struct admin_session **s, u64 deadline)
 {
-	const int rc = admin_open(s, v->cmd, v->conf, v->client_key, timeout);
+	const int rc = admin_open(s, v->cmd, v->conf, v->client_key, deadline);
 
 	if (rc == EXIT_TIMEOUT)
 		failed(v->cmd, "if the client's key was rotated, copy the new one to %s", v->client_key);
@@ -246,18 +247,19 @@ static int open_session(struct invite *v, struct admin_session **s, const char *
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	const char *machine = NULL, *timeout = NULL;
+	const char *machine = NULL;
+	u64 deadline = now_ns() + ADMIN_TIMEOUT;
 	struct invite v = { .cmd = cmd };
 	const struct opt opts[] = {
 		{ .name = "replace", .value = &v.replace },
 		{ .name = "add", .flag = &v.add },
 		{ .name = "dir", .value = &v.dir },
 		{ .name = "service", .value = &v.service },
-		{ .name = "timeout", .value = &timeout },
+		TIMEOUT_OPTION(&deadline),
 	};
 	struct admin_session *s = NULL;
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &machine, 1, 1) ?:
-		 prepare(&v, machine) ?: open_session(&v, &s, timeout) ?: invite(&v, s);
+		 prepare(&v, machine) ?: open_session(&v, &s, deadline) ?: invite(&v, s);
 
 	admin_close(s);
 	if (!rc)

@@ -30,7 +30,8 @@
 
 struct join {
 	const struct command *cmd;
-	const char *name, *dir, *restore, *listen;
+	const char *name, *dir, *restore;
+	char listen[PBFT_ENDPOINT_TEXT_LEN];
 	bool userspace;
 	struct bundle b;
 	bool later_epoch;	/* the installed cluster file is newer than the bundle's */
@@ -107,13 +108,22 @@ static int find_paths(struct join *j)
 	return 0;
 }
 
-static int check_options(const struct join *j)
+/* Write the address in its usual form, because it becomes part of the daemon's command line. */
+static const char *parse_listen(void *listen, const char *text)
 {
 	struct sockaddr_storage address;
+	const char *expected = parse_daemon_address(&address, text);
 
-	if (j->listen && (j->listen[strspn(j->listen, "0123456789abcdefABCDEF.:[]")] ||
-			  !pbft_listen_from_text(&address, j->listen)))
-		return usage_error(j->cmd, "--listen %s: not a numeric ADDRESS or ADDRESS:PORT", j->listen);
+	if (expected)
+		return expected;
+	pbft_endpoint_to_text(listen, &address);
+	if (!pbft_address_port(&address))
+		*strrchr(listen, ':') = 0;
+	return NULL;
+}
+
+static int check_options(const struct join *j)
+{
 	if (j->restore && !j->b.snapshot[0])
 		return usage_error(j->cmd, "--restore needs a replica's bundle from pbftctl init --from");
 	if (!j->restore && j->b.snapshot[0] && !exists(in_state(j, "db/data.mdb").s))
@@ -386,7 +396,7 @@ static int join_replica(struct join *j)
 	int rc = check_machine(j) ?: install_files(j) ?: install_state(j);
 
 	snprintf(options, sizeof(options), "--service %s%s%.80s", j->b.service,
-		 j->listen ? " --listen " : "", j->listen ?: "");
+		 j->listen[0] ? " --listen " : "", j->listen);
 	if (j->dir)
 		snprintf(command, sizeof(command),
 			 "pbftd %s%s -c %s -k %s --db %s/db --journal %s/journal %s",
@@ -434,7 +444,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		{ .name = "userspace", .flag = &j.userspace },
 		{ .name = "name", .value = &j.name },
 		{ .name = "restore", .value = &j.restore },
-		{ .name = "listen", .value = &j.listen },
+		{ .name = "listen", .parse = parse_listen, .to = j.listen },
 		{ .name = "dir", .value = &j.dir },
 	};
 	const char *path = NULL;
