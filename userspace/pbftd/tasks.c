@@ -25,8 +25,9 @@
 #define OPS(name, ...)	pbft_##name##_task
 #define ROW(name, when, ...) \
 	{ .ops = &OPS(name), .scope = PBFT_SCOPE_##when, .due = U64_MAX, .fd = -1, __VA_ARGS__ }
+#define ALL_OPS		TASKS(OPS)
 
-extern const struct pbft_task_ops TASKS(OPS);
+extern const struct pbft_task_ops ALL_OPS;
 static struct pbft_task tasks[] = { TASKS(ROW) };
 
 _Static_assert(ARRAY_SIZE(tasks) <= PBFT_TASKS_MAX, "too many tasks");

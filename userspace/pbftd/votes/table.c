@@ -11,8 +11,9 @@
 
 #define KIND(name)	pbft_##name##_vote
 #define ROW(name)	&KIND(name)
+#define ALL_KINDS	VOTES(KIND)
 
-extern const struct pbft_vote_kind VOTES(KIND);
+extern const struct pbft_vote_kind ALL_KINDS;
 const struct pbft_vote_kind *const pbft_votes[] = { VOTES(ROW), NULL };
 
 int pbft_vote_execute(struct pbft_op *op, const struct pbft_ballot *b)
