@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include "lib/util/clock.h"
 #include "lib/ops/kv.h"
-#include "store/store.h"
+#include "apply/apply.h"
 
 #define INTERVAL	64
 #define WARM_UP		6	/* checkpoint intervals until all clients' reply tables are full */
@@ -74,7 +74,7 @@ int main(int argc, char **argv)
 	if (!clients || clients > 4 * PBFT_BATCH_MAX)
 		errx(2, "usage: bench-checkpoint DIRECTORY 1..%u", 4 * PBFT_BATCH_MAX);
 	opts.dir = argv[1];
-	if (pbft_store_open(&st, &opts, why, sizeof(why)))
+	if (pbft_apply_open(&st, &opts, why, sizeof(why)))
 		errx(1, "%s", why);
 	if (st->head.seq)
 		errx(1, "%s: the database is not new", opts.dir);

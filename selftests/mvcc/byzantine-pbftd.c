@@ -181,8 +181,8 @@ int __wrap_pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 					   FORGE;
 
 	withhold = b == SILENT;
-	if (st->waiters && (b == EAGER || b == COMPACTED || b == SILENT))
-		st->waiters->wanted.kind = PBFT_WAIT_NONE;
+	if (st->apply->waiters && (b == EAGER || b == COMPACTED || b == SILENT))
+		st->apply->waiters->wanted.kind = PBFT_WAIT_NONE;
 	return ret;
 }
 

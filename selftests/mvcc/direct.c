@@ -76,7 +76,7 @@ static void apply(const struct pbft_store_req *reqs, u32 count)
 	results.count = 0;
 	results.len = 0;
 	must(pbft_store_apply(direct.st, &head, reqs, count, &results));
-	direct.largest_batch = max_t(u64, direct.largest_batch, direct.st->batch_work);
+	direct.largest_batch = max_t(u64, direct.largest_batch, direct.st->apply->batch_work);
 }
 
 struct mvcc_reader direct_execute(u32 id, const void *op, u32 len)
@@ -257,7 +257,7 @@ void direct_open(u64 limit)
 	static u32 opened;
 	struct pbft_store_opts opts = {
 		.service = &pbft_service_mvcc, .cluster = TEST_CLUSTER, .epoch = 1, .map_size = limit,
-		.voters = &voters, .execute_vote = pbft_vote_execute,
+		.voters = &voters,
 	};
 	char name[16], err[PBFT_ERR_MAX];
 
@@ -273,11 +273,12 @@ void direct_open(u64 limit)
 	};
 	pbft_voters_init(&voters, &cluster.cfg);
 	client = (struct pbft_client){ .transport = &transport, .cluster = &cluster };
-	if (pbft_store_open(&direct.st, &opts, err, sizeof(err)) || pbft_mvcc_open(&direct.m, &client)) {
+	if (pbft_apply_open(&direct.st, &opts, err, sizeof(err)) || pbft_mvcc_open(&direct.m, &client)) {
 		printf("Bail out! %s\n", err);
 		exit(1);
 	}
 	direct.st->opts.dir = "test store";
+	direct.st->apply->execute_vote = pbft_vote_execute;
 	pbft_waiters_init(&direct.waiters, direct.st);
 	INIT_LIST_HEAD(&to_order);
 	INIT_LIST_HEAD(&to_read);

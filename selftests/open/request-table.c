@@ -51,7 +51,7 @@ int main(int argc, char **argv)
 
 	if (argc != 2 + relay_quotas)
 		errx(2, "usage: open-request-table DATABASE [--quotas]");
-	if (pbft_store_open(&st, &opts, why, sizeof(why)))
+	if (pbft_apply_open(&st, &opts, why, sizeof(why)))
 		errx(1, "%s", why);
 	(relay_quotas ? print_relay_quotas : print_requests)(st);
 	pbft_store_close(st);

@@ -381,13 +381,13 @@ static void test_relay_quotas(void)
 	st->opts.open_clients = false;
 	ok(refill_votes(RELAY, 0) && relay_many(RELAY, 20) == 16,
 	   "after the first refill vote a relay may add 16 requests, even without OpenClients");
-	looked = st->open_requests;
+	looked = st->apply->open_requests;
 	relay_many(RELAY, 1);
 	refill_votes(RELAY, 1);
 	apply(RELAY, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY, 1);
-	ok(st->open_requests == looked,
+	ok(st->apply->open_requests == looked,
 	   "requests over quota, refill votes and empty operations are not counted as load");
-	ok(relay_many(RELAY + 1, 1) && st->open_requests == looked + 1,
+	ok(relay_many(RELAY + 1, 1) && st->apply->open_requests == looked + 1,
 	   "a request within its relay's quota is counted as load");
 	reopen("quotas");
 	st->opts.voters = &voters;

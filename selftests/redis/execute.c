@@ -20,7 +20,7 @@ void test_redis_open(const char *name)
 	};
 	char err[PBFT_ERR_MAX] = "";
 
-	if (pbft_store_open(&test_db, &opts, err, sizeof(err))) {
+	if (pbft_apply_open(&test_db, &opts, err, sizeof(err))) {
 		printf("Bail out! %s\n", err);
 		exit(1);
 	}

@@ -51,11 +51,10 @@ int test_open(struct pbft_store **st, const char *name, u64 cluster, u32 epoch,
 	struct pbft_store_opts opts = {
 		.dir = test_path(name), .cluster = cluster, .epoch = epoch,
 		.self = self, .check = check, .map_size = 1u << 30, .summed = test_summed,
-		.execute_vote = pbft_vote_execute,
 	};
 
 	err[0] = 0;
-	return pbft_store_open(st, &opts, err, PBFT_ERR_MAX);
+	return pbft_apply_open(st, &opts, err, PBFT_ERR_MAX);
 }
 
 struct pbft_store *test_store(const char *name, u32 self)
@@ -67,6 +66,7 @@ struct pbft_store *test_store(const char *name, u32 self)
 		printf("Bail out! %s\n", err);
 		exit(1);
 	}
+	st->apply->execute_vote = pbft_vote_execute;
 	/* opts.dir points into a buffer that test_path() will reuse, so replace it. */
 	st->opts.dir = "test store";
 	return st;

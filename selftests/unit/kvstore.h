@@ -3,7 +3,7 @@
 #ifndef PBFT_TEST_KVSTORE_H
 #define PBFT_TEST_KVSTORE_H
 
-#include "store/store.h"
+#include "apply/apply.h"
 
 #define TEST_CLUSTER	0x1234ull
 

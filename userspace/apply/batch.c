@@ -9,6 +9,7 @@
 #include "limit.h"
 #include "open_clients.h"
 #include "packed.h"
+#include "recent.h"
 #include "version.h"
 
 /* ---- the buffer for a batch's results ------------------------------------- */
@@ -131,12 +132,12 @@ static bool is_member(const struct pbft_store *st, u32 client)
 
 static int check_withheld(struct pbft_store *st, const struct pbft_log_head *head, u32 number)
 {
-	if (st->withheld.seq != head->seq || st->withheld.number != number)
+	if (st->apply->withheld.seq != head->seq || st->apply->withheld.number != number)
 		return 0;
 	snprintf(st->err, sizeof(st->err),
 		 "operation %u of batch %llu is not executed, because this replica has voted to skip it and the vote is undecided",
 		 number, (unsigned long long)head->seq);
-	st->failed = (struct pbft_failed){ *head, number, false };
+	st->apply->failed = (struct pbft_failed){ *head, number, false };
 	return -ECANCELED;
 }
 
@@ -335,7 +336,7 @@ static void find_failing_op(struct pbft_execution *x, const struct pbft_store_re
 	for (; !err && i < count; i++)
 		err = answer_req(x, &reqs[i], &plan->request[i], res);
 	if (err == PBFT_SERVICE_FAILED)
-		st->failed = (struct pbft_failed){ *x->head, x->number, s->crashed(s) };
+		st->apply->failed = (struct pbft_failed){ *x->head, x->number, s->crashed(s) };
 	else
 		memcpy(st->err, first, sizeof(first));
 }
@@ -351,8 +352,8 @@ static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head
 	u32 i;
 
 	pbft_trace_batch(st, head->seq);
-	st->batch_work = 0;
-	st->batch_ticked = false;
+	st->apply->batch_work = 0;
+	st->apply->batch_ticked = false;
 	for (i = 0; !err && i < count; i++)
 		err = plan_req(st, head, &reqs[i], &plan, &plan.request[i]);
 	x.packed_quota = (u64)(PBFT_BATCH_MAX - plan.n_alone) * PBFT_OP_WRITES_MAX;

@@ -1,11 +1,37 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Passes an operation to the service, or to the part of pbftd that handles it. */
+/* Opens a store for execution, and passes each operation to the service or part that handles it. */
 #include "deferred.h"
 #include "execute.h"
 #include "open_clients.h"
 #include "voter_op.h"
 #include "core/base/packed.h"
 #include "store/cache.h"
+
+static void free_apply(struct pbft_apply *a)
+{
+	free(a->recent);
+	pbft_store_results_free(&a->read_result);
+	free(a->skipped);
+	free(a->traces);
+	free(a);
+}
+
+int pbft_apply_open(struct pbft_store **out, const struct pbft_store_opts *opts, char *err,
+		    size_t errlen)
+{
+	struct pbft_apply *a = calloc(1, sizeof(*a));
+	const int rc = a ? pbft_store_open(out, opts, err, errlen) : -ENOMEM;
+
+	if (!a)
+		snprintf(err, errlen, "%s: out of memory", opts->dir);
+	if (rc) {
+		free(a);
+		return rc;
+	}
+	(*out)->apply = a;
+	(*out)->free_apply = free_apply;
+	return 0;
+}
 
 /* Execute one operation, and roll back its writes if it is refused or the service fails. */
 static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)

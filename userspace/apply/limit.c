@@ -34,7 +34,7 @@ int pbft_store_limit_load(struct pbft_store *st)
 	const int err = pbft_store_limit(st, &l);
 
 	st->limit = l.bytes ?: st->limit;
-	st->limit_replicated = l.bytes;
+	st->apply->limit_replicated = l.bytes;
 	st->limit_falls_at = l.lower_at;
 	return err;
 }

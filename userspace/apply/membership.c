@@ -7,7 +7,8 @@
  */
 #include "cluster_version.h"
 #include "core/base/epoch.h"
-#include "service.h"
+#include "execute.h"
+#include "recent.h"
 #include "store/state_record.h"
 
 #define RECORD	PBFT_SESSION_MEMBERS

@@ -20,8 +20,8 @@ int pbft_offers_enable(struct pbft_store *st, bool enable)
 {
 	const int err = enable ? pbft_recent_start(st) : 0;
 
-	if (st->recent)
-		st->recent->offering = enable;
+	if (st->apply->recent)
+		st->apply->recent->offering = enable;
 	return err;
 }
 
@@ -51,7 +51,7 @@ static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
  */
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w)
 {
-	struct pbft_recent *r = op->st->recent;
+	struct pbft_recent *r = op->st->apply->recent;
 
 	if (!r || !r->offering || op->open_key || !entry_space(&r->of_writes))
 		return false;
@@ -63,7 +63,7 @@ bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w)
 
 void pbft_offer_write_end(const struct pbft_op *op, const struct pbft_kv_writer *w, u32 op_len)
 {
-	struct pbft_recent *r = op->st->recent;
+	struct pbft_recent *r = op->st->apply->recent;
 	const struct pbft_nl_entry e = {
 		.since = r->changed[r->last_tag], .client = op->client, .op_len = op_len,
 		.result_len = w->len - op_len, .topic = { r->last_tag }, .topics = 1,
@@ -100,7 +100,7 @@ static u32 compact_entries(struct pbft_recent *r)
  */
 struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 {
-	struct pbft_recent *r = st->recent;
+	struct pbft_recent *r = st->apply->recent;
 	struct pbft_entries entries = { 0 };
 
 	if (!r || seq != st->head.seq)
@@ -122,12 +122,12 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
  */
 static bool may_wait(const struct pbft_op *op)
 {
-	return op->immutable || (op->st->waiters && op->st->waiters->wanted.kind != PBFT_WAIT_NONE);
+	return op->immutable || (op->st->apply->waiters && op->st->apply->waiters->wanted.kind != PBFT_WAIT_NONE);
 }
 
 void pbft_offer_read(const struct pbft_op *op)
 {
-	struct pbft_recent *r = op->st->recent;
+	struct pbft_recent *r = op->st->apply->recent;
 	struct pbft_offers *o = &r->of_read;
 	struct pbft_nl_entry e = {
 		.since = op->since, .client = op->client, .op_len = op->len,
@@ -146,7 +146,7 @@ void pbft_offer_read(const struct pbft_op *op)
 
 struct pbft_entries pbft_offered_read(const struct pbft_store *st)
 {
-	const struct pbft_offers *o = &st->recent->of_read;
+	const struct pbft_offers *o = &st->apply->recent->of_read;
 
 	return (struct pbft_entries){ o->bytes, pbft_store_epoch_end(st) ? 0 : o->len };
 }

@@ -3,7 +3,7 @@
  * The functions through which a service reads and writes its keys while it executes an operation.
  */
 #include <errno.h>
-#include "service.h"
+#include "recent.h"
 #include "store/cache.h"
 #include "waiters.h"
 
@@ -21,7 +21,7 @@ int pbft_op_get(struct pbft_op *op, const void *key, u32 klen, MDB_val *value)
 static void changed(struct pbft_store *st, const void *key, u32 klen)
 {
 	pbft_recent_changed(st, key, klen);
-	pbft_waiters_changed(st->waiters, key, klen);
+	pbft_waiters_changed(st->apply->waiters, key, klen);
 }
 
 static bool wrote_too_much(const struct pbft_op *op)

@@ -43,7 +43,7 @@ void pbft_trace_write(struct pbft_op *op, const void *key, u32 klen, const MDB_v
 /* Drop the checksums from batch @seq on, because those batches are about to be executed again. */
 void pbft_trace_batch(struct pbft_store *st, u64 seq)
 {
-	struct pbft_traces *t = st->traces;
+	struct pbft_traces *t = st->apply->traces;
 
 	while (t && t->n && entry(t, t->n - 1)->seq >= seq)
 		t->n--;
@@ -56,17 +56,17 @@ void pbft_trace_operation(struct pbft_store *st, u64 seq, const struct pbft_op *
 
 	if (!pbft_service_of(st)->refuses)
 		return;
-	if (!st->traces)
-		st->traces = calloc(1, sizeof(*st->traces));
-	if (!st->traces)
+	if (!st->apply->traces)
+		st->apply->traces = calloc(1, sizeof(*st->apply->traces));
+	if (!st->apply->traces)
 		/* Ignore the failure, because the checksums are only for diagnosis. */
 		return;
-	if (st->traces->n == TRACED) {
-		st->traces->first++;
-		st->traces->n--;
+	if (st->apply->traces->n == TRACED) {
+		st->apply->traces->first++;
+		st->apply->traces->n--;
 	}
 	pbft_value_digest(&digest, op->result.out, op->result.len);
-	e = entry(st->traces, st->traces->n++);
+	e = entry(st->apply->traces, st->apply->traces->n++);
 	*e = (struct pbft_traced){
 		.seq = seq, .number = op->number, .client = op->client,
 		.len = op->len, .sum = op->status == PBFT_ST_OK ? op->sum : 1,
@@ -77,7 +77,7 @@ void pbft_trace_operation(struct pbft_store *st, u64 seq, const struct pbft_op *
 
 const struct pbft_traced *pbft_traced_from(struct pbft_store *st, u64 seq, u32 number, u32 skip)
 {
-	struct pbft_traces *t = st->traces;
+	struct pbft_traces *t = st->apply->traces;
 	u32 low = 0, high = t ? t->n : 0, mid;
 
 	while (low < high) {

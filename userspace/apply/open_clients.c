@@ -203,7 +203,7 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 		return err;
 	r->entry = PBFT_OPEN_IGNORED;
 	if (check_relay_quota(st, &a, req)) {
-		st->open_requests += req->op_len >= PBFT_OPEN_HEAD;
+		st->apply->open_requests += req->op_len >= PBFT_OPEN_HEAD;
 		err = pbft_open_admit(&b.table, inner, req->op_len, head->time, &id, &r->slot);
 		if (err < 0)
 			return pbft_store_fail(st, "verify a signature", -err);

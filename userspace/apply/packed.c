@@ -35,8 +35,8 @@ int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
 		return err;
 	if (v.active)
 		return pbft_can_defer(req->client) ? handler : PBFT_HANDLER_NONE;
-	st->wakes_voter |= !st->wants_cluster_version;
-	st->wants_cluster_version = true;
+	st->apply->wakes_voter |= !st->apply->wants_cluster_version;
+	st->apply->wants_cluster_version = true;
 	return PBFT_HANDLER_SERVICE;
 }
 
@@ -122,8 +122,8 @@ int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out)
 	 * This READ carries several operations. Do not let one of them wait for a change of the
 	 * state, because that would delay the results of the others.
 	 */
-	if (st->waiters)
-		st->waiters->wanted.kind = PBFT_WAIT_NONE;
+	if (st->apply->waiters)
+		st->apply->waiters->wanted.kind = PBFT_WAIT_NONE;
 	whole->status = PBFT_ST_OK;
 	whole->result = (struct pbft_kv_writer){ out, PBFT_OP_MAX, w.len };
 	return 0;

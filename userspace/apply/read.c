@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include "execute.h"
 #include "recent.h"
 #include "store/cache.h"
 
@@ -45,14 +46,14 @@ static void begin(struct pbft_recent *r, u64 seq)
 
 int pbft_recent_start(struct pbft_store *st)
 {
-	if (st->recent)
+	if (st->apply->recent)
 		return 0;
-	st->recent = calloc(1, sizeof(*st->recent));
-	if (!st->recent) {
+	st->apply->recent = calloc(1, sizeof(*st->apply->recent));
+	if (!st->apply->recent) {
 		snprintf(st->err, sizeof(st->err), "out of memory for reads");
 		return -ENOMEM;
 	}
-	begin(st->recent, st->head.seq);
+	begin(st->apply->recent, st->head.seq);
 	return 0;
 }
 
@@ -72,7 +73,7 @@ static void mark_written(struct pbft_recent *r, u16 tag, u64 seq)
 /* Record that the current batch changes @key, which invalidates cached reads of it. */
 void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen)
 {
-	struct pbft_recent *r = st->recent;
+	struct pbft_recent *r = st->apply->recent;
 
 	if (!r)
 		return;
@@ -84,15 +85,15 @@ void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen)
 
 void pbft_recent_all_changed(struct pbft_store *st)
 {
-	if (!st->recent)
+	if (!st->apply->recent)
 		return;
-	st->recent->all_changed = true;
-	st->recent->offers_void = true;
+	st->apply->recent->all_changed = true;
+	st->apply->recent->offers_void = true;
 }
 
 const struct pbft_tags *pbft_recent_changes(struct pbft_store *st)
 {
-	struct pbft_recent *r = st->recent;
+	struct pbft_recent *r = st->apply->recent;
 	bool all;
 
 	if (!r)
@@ -107,7 +108,7 @@ const struct pbft_tags *pbft_recent_changes(struct pbft_store *st)
 
 void pbft_recent_batch(struct pbft_store *st)
 {
-	struct pbft_recent *r = st->recent;
+	struct pbft_recent *r = st->apply->recent;
 
 	if (r && st->head.seq != r->seq + 1)
 		begin(r, st->head.seq);
@@ -131,24 +132,24 @@ static u64 mark_read(struct pbft_recent *r, u16 tag)
 
 u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen)
 {
-	return mark_read(st->recent, key_tag(key, klen));
+	return mark_read(st->apply->recent, key_tag(key, klen));
 }
 
 void pbft_recent_uncached(struct pbft_store *st)
 {
-	st->recent->read_tags.count = 0;
+	st->apply->recent->read_tags.count = 0;
 }
 
 u64 pbft_recent_any(const struct pbft_store *st)
 {
-	return mark_read(st->recent, ANY);
+	return mark_read(st->apply->recent, ANY);
 }
 
 int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_result *res, u64 *from)
 {
 	int ret = pbft_recent_start(st);
-	struct pbft_recent *r = st->recent;
+	struct pbft_recent *r = st->apply->recent;
 
 	if (ret)
 		return ret;
@@ -156,17 +157,17 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 		begin(r, st->head.seq);
 	r->read_tags = (struct pbft_tags){ .tag = r->read_tag_buf };
 	r->of_read.len = 0;
-	st->read_result.count = 0;
-	st->read_result.len = 0;
+	st->apply->read_result.count = 0;
+	st->apply->read_result.len = 0;
 	ret = pbft_wcache_enforce_limit(st) ?:
-		      pbft_store_execute_read(st, read, &st->read_result, from);
+		      pbft_store_execute_read(st, read, &st->apply->read_result, from);
 	if (ret <= 0) {
 		r->read_tags.count = 0;
 		return ret;
 	}
-	res->status = st->read_result.r[0].status;
-	res->len = st->read_result.r[0].len;
-	res->data = st->read_result.buf;
+	res->status = st->apply->read_result.r[0].status;
+	res->len = st->apply->read_result.r[0].len;
+	res->data = st->apply->read_result.buf;
 	if (read->op_len + res->len > PBFT_CACHE_ENTRY_MAX)
 		r->read_tags.count = 0;
 	return 1;
@@ -179,7 +180,7 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
  */
 const struct pbft_tags *pbft_recent_read_tags(const struct pbft_store *st)
 {
-	const struct pbft_tags *tags = &st->recent->read_tags;
+	const struct pbft_tags *tags = &st->apply->recent->read_tags;
 
 	return tags->count && !pbft_store_epoch_end(st) ? tags : NULL;
 }

@@ -50,8 +50,24 @@ struct pbft_recent {
 	struct pbft_offers of_writes, of_read;
 };
 
-/* Create st->recent if it does not exist. Return 0 or -ENOMEM. */
+/* Create st->apply->recent if it does not exist. Return 0 or -ENOMEM. */
 int pbft_recent_start(struct pbft_store *st);
+/* Mark the result of the current read-only request as not cacheable. */
+void pbft_recent_uncached(struct pbft_store *st);
+/*
+ * These three functions track changes, so that cached results of reads can be invalidated
+ *. Call the first when the current batch changes @key, the second when the batch
+ * makes all cached results stale, and the third when the batch has been executed.
+ */
+void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
+void pbft_recent_all_changed(struct pbft_store *st);
+void pbft_recent_batch(struct pbft_store *st);
+/*
+ * During a read, pbft_recent_key() returns the last batch that changed @key, and pbft_recent_any()
+ * the last batch that changed any key.
+ */
+u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen);
+u64 pbft_recent_any(const struct pbft_store *st);
 
 /* ---- offer.c: filling the module's read cache ----------------------------- */
 

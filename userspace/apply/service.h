@@ -11,9 +11,9 @@
 #define PBFT_APPLY_SERVICE_H
 
 #include <errno.h>
+#include "apply.h"
 #include "lib/ops/kv.h"
 #include "store/scan.h"
-#include "store/service_ops.h"
 
 /* An operation that is being executed. */
 struct pbft_op {

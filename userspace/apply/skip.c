@@ -13,8 +13,8 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include "execute.h"
 #include "lib/log/log.h"
-#include "store/store.h"
 
 #define NAME	"skip"		/* the list's key in the database's meta table */
 /* Capacity of the list of operations to skip; far more than one log window needs. */
@@ -30,23 +30,23 @@ static int load(struct pbft_store *st)
 	MDB_val v;
 	int err;
 
-	if (st->skipped)
+	if (st->apply->skipped)
 		return 0;
 	err = pbft_store_get(st, st->txn, st->meta, NAME, sizeof(NAME) - 1, &v);
 	if (err && err != -ENOENT)
 		return err;
 	if (err)
 		v.mv_size = 0;
-	if (v.mv_size % sizeof(*st->skipped) || v.mv_size > SKIPPED_MAX * sizeof(*st->skipped))
+	if (v.mv_size % sizeof(*st->apply->skipped) || v.mv_size > SKIPPED_MAX * sizeof(*st->apply->skipped))
 		return pbft_store_damaged(st, "the list of operations to skip is malformed");
-	st->skipped = malloc(SKIPPED_MAX * sizeof(*st->skipped));
-	if (!st->skipped) {
+	st->apply->skipped = malloc(SKIPPED_MAX * sizeof(*st->apply->skipped));
+	if (!st->apply->skipped) {
 		snprintf(st->err, sizeof(st->err), "out of memory for operations to skip");
 		return -ENOMEM;
 	}
 	if (v.mv_size)
-		memcpy(st->skipped, v.mv_data, v.mv_size);
-	st->n_skipped = v.mv_size / sizeof(*st->skipped);
+		memcpy(st->apply->skipped, v.mv_data, v.mv_size);
+	st->apply->n_skipped = v.mv_size / sizeof(*st->apply->skipped);
 	return 0;
 }
 
@@ -54,9 +54,9 @@ static bool is_listed(const struct pbft_store *st, u64 seq, u32 number)
 {
 	u32 i;
 
-	for (i = 0; i < st->n_skipped; i++)
-		if (le64_to_cpu(st->skipped[i].seq) == seq &&
-		    le32_to_cpu(st->skipped[i].number) == number)
+	for (i = 0; i < st->apply->n_skipped; i++)
+		if (le64_to_cpu(st->apply->skipped[i].seq) == seq &&
+		    le32_to_cpu(st->apply->skipped[i].number) == number)
 			return true;
 	return false;
 }
@@ -71,12 +71,12 @@ int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
 		pbft_log(LOG_WARNING,
 			 "--skip %llu.%u has no effect here, because this replica has already executed that batch: unless it skipped the operation then, its state will diverge from replicas that skip it",
 			 (unsigned long long)seq, number);
-	if (st->n_skipped == SKIPPED_MAX)	/* the list is full: drop its oldest entry */
-		memmove(st->skipped, st->skipped + 1, --st->n_skipped * sizeof(*st->skipped));
-	st->skipped[st->n_skipped++] = (struct pbft_skipped){ cpu_to_le64(seq), cpu_to_le32(number) };
+	if (st->apply->n_skipped == SKIPPED_MAX)	/* the list is full: drop its oldest entry */
+		memmove(st->apply->skipped, st->apply->skipped + 1, --st->apply->n_skipped * sizeof(*st->apply->skipped));
+	st->apply->skipped[st->apply->n_skipped++] = (struct pbft_skipped){ cpu_to_le64(seq), cpu_to_le32(number) };
 	return pbft_store_begin(st) ?:
-	       pbft_store_put(st, st->meta, NAME, sizeof(NAME) - 1, st->skipped,
-			      st->n_skipped * sizeof(*st->skipped)) ?:
+	       pbft_store_put(st, st->meta, NAME, sizeof(NAME) - 1, st->apply->skipped,
+			      st->apply->n_skipped * sizeof(*st->apply->skipped)) ?:
 	       pbft_store_commit(st);
 }
 

@@ -29,12 +29,12 @@ int pbft_voter_op_execute(struct pbft_op *op)
 	if (!b.voters || b.voter >= b.voters->n || op->client != pbft_limit_id(b.epoch, b.voter) ||
 	    op->len != sizeof(*m))
 		return pbft_vote_refuse(op);
-	if (!st->opts.execute_vote) {
+	if (!st->apply->execute_vote) {
 		snprintf(op->st->err, sizeof(st->err), "this program cannot execute a voter's vote");
 		return -EOPNOTSUPP;
 	}
 	b.value = le64_to_cpu(m->value);
-	return st->opts.execute_vote(op, &b);
+	return st->apply->execute_vote(op, &b);
 }
 
 void pbft_ballot_record(const struct pbft_ballot *b, u64 *epoch, u64 vote[PBFT_N_MAX])

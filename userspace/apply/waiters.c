@@ -19,7 +19,7 @@ void pbft_waiters_init(struct pbft_waiters *ws, struct pbft_store *st)
 	INIT_LIST_HEAD(&ws->batch);
 	INIT_LIST_HEAD(&ws->woken);
 	if (st)
-		st->waiters = ws;
+		st->apply->waiters = ws;
 }
 
 void pbft_waiters_clear(struct pbft_waiters *ws)
@@ -34,7 +34,7 @@ void pbft_waiters_destroy(struct pbft_waiters *ws)
 {
 	pbft_waiters_clear(ws);
 	if (ws->st)
-		ws->st->waiters = NULL;
+		ws->st->apply->waiters = NULL;
 }
 
 /* ---- adding a read that waits --------------------------------------------- */
@@ -47,7 +47,7 @@ static void set_bound(struct pbft_leaf_key *bound, const void *key, u32 len)
 
 void pbft_op_wait(struct pbft_op *op, const void *low, u32 llen, const void *high, u32 hlen)
 {
-	struct pbft_waiters *ws = op->st->waiters;
+	struct pbft_waiters *ws = op->st->apply->waiters;
 
 	if (!op->read || !ws)
 		return;
@@ -58,8 +58,8 @@ void pbft_op_wait(struct pbft_op *op, const void *low, u32 llen, const void *hig
 
 void pbft_op_wait_for_batch(struct pbft_op *op)
 {
-	if (op->read && op->st->waiters)
-		op->st->waiters->wanted.kind = PBFT_WAIT_BATCH;
+	if (op->read && op->st->apply->waiters)
+		op->st->apply->waiters->wanted.kind = PBFT_WAIT_BATCH;
 }
 
 static void insert(struct list_head *list, struct pbft_waiter *w)

@@ -224,7 +224,7 @@ static int run_standby(struct daemon *d)
  */
 static int run_failure_vote(struct daemon *d)
 {
-	const struct pbft_failed *at = &d->store->failed;
+	const struct pbft_failed *at = &d->store->apply->failed;
 	struct pbft_node_config *p = d->config;
 	const u64 until = now_ns() + 2 * d->o->exec.timeout + FAILURE_TIMEOUTS * p->cluster->cfg.t_base;
 	struct pbft_signatures *epoch_cert = &d->manager->epoch_cert;
@@ -284,7 +284,7 @@ static int run_voter(struct daemon *d)
 	if (!rc)
 		pbft_daemon_hand_over(d);
 	if (rc < 0 && d->manager->listeners.first && pbft_has_admins(d->config) &&
-	    d->store->failed.number)
+	    d->store->apply->failed.number)
 		return run_failure_vote(d);
 	return rc;
 }

@@ -142,13 +142,15 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 	o->store.stop_fd = d->sigfd;
 	o->store.summed = c && c->state_format == 2;
 	o->store.background = true;
-	o->store.execute_vote = pbft_vote_execute;
 	if (o->exec.service)
 		rc = start_services(d);
-	rc = rc ?: pbft_store_open(&d->store, &o->store, d->err, sizeof(d->err));
-	if (!rc && d->store->lost[0])
+	rc = rc ?: pbft_apply_open(&d->store, &o->store, d->err, sizeof(d->err));
+	if (rc)
+		return rc;
+	d->store->apply->execute_vote = pbft_vote_execute;
+	if (d->store->lost[0])
 		pbft_log(LOG_WARNING, "%s", d->store->lost);
-	return rc ?: check_version(d) ?: skip_operations(d);
+	return check_version(d) ?: skip_operations(d);
 }
 
 /*

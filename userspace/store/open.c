@@ -580,11 +580,9 @@ static void free_store(struct pbft_store *st)
 	free(st->undo.pending.buf);
 	free(st->savepoint.log.buf);
 	free(st->tentative.redo.buf);
-	free(st->recent);
-	pbft_store_results_free(&st->read_result);
-	free(st->skipped);
+	if (st->apply)
+		st->free_apply(st->apply);
 	pbft_members_free(&st->members);
-	free(st->traces);
 	if (st->env)
 		mdb_env_close(st->env);
 	if (st->lock_fd >= 0)

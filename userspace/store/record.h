@@ -214,21 +214,6 @@ int pbft_store_check_name(struct pbft_store *st, bool named);
 /* Check that a fetched state belongs to the service that this daemon runs. */
 int pbft_store_check_state(struct pbft_store *st);
 
-/*
- * apply/skip.c: must operation @number of batch @seq be refused, because it would crash the
- * service? Return 1, 0 or -errno.
- */
-int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number);
-
-/*
- * These functions are in apply/membership.c. pbft_store_members_batch() updates the membership
- * before each batch. pbft_store_is_members_op() returns 1 if @op is a membership operation, 0 if
- * not, or -errno. pbft_store_members_execute() executes a membership operation.
- */
-int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head);
-int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len);
-int pbft_store_members_execute(struct pbft_op *op);
-
 /* Log the keys in which the fetched state @target differs from our snapshot at @seq (diff.c). */
 void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
 
@@ -245,28 +230,6 @@ int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft
 int pbft_store_save_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
 			  u32 len);
 int pbft_store_drop_replies(struct pbft_store *st, u32 client);
-/*
- * Execute a read-only request (apply/batch.c). Return 1 with the result in @res, 0 if the request
- * gets no answer, or -errno. The result has been unchanged since batch *@since.
- */
-int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
-			    struct pbft_store_results *res, u64 *since);
-/* Mark the result of the current read-only request as not cacheable (apply/read.c). */
-void pbft_recent_uncached(struct pbft_store *st);
-/*
- * These three functions track changes, so that cached results of reads can be invalidated
- * (apply/read.c). Call the first when the current batch changes @key, the second when the batch
- * makes all cached results stale, and the third when the batch has been executed.
- */
-void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
-void pbft_recent_all_changed(struct pbft_store *st);
-void pbft_recent_batch(struct pbft_store *st);
-/*
- * During a read, pbft_recent_key() returns the last batch that changed @key, and pbft_recent_any()
- * the last batch that changed any key.
- */
-u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen);
-u64 pbft_recent_any(const struct pbft_store *st);
 
 /* Set st->err for the LMDB error @rc. Return -ENOSPC for a full map, -ENOMEM, or else -EIO. */
 int pbft_store_fail(struct pbft_store *st, const char *what, int rc);

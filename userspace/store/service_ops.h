@@ -9,6 +9,8 @@
 /* Maximum number of bytes that one operation may write, including the entries that it replaces. */
 #define PBFT_OP_WRITES_MAX	(1u << 20)
 
+struct pbft_op;
+
 /*
  * The lease clock, the replicated time against which leases expire, counts milliseconds. A correct
  * voter's estimate of it advances no faster than real time, and stays within PBFT_TICK_LEAD of the

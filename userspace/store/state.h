@@ -16,15 +16,10 @@ enum pbft_sync {
 	PBFT_SYNC_ALWAYS,	/* changes are also committed before results are returned */
 };
 
-struct pbft_ballot;
-struct pbft_op;
-
 struct pbft_store_opts {
 	const char *dir;
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
 	const struct pbft_service_ops *next_service;	/* another version of @service, or NULL */
-	/* Executes the voters' votes: pbft_vote_execute(), or NULL if the log has none. */
-	int (*execute_vote)(struct pbft_op *op, const struct pbft_ballot *b);
 	bool any_version;	/* run @service even if the state requires another version of it */
 	/* The cluster id. With @read_only, 0 accepts the database of any cluster. */
 	u64 cluster;
@@ -81,16 +76,13 @@ struct pbft_store_opts {
  */
 #define PBFT_STATE_KEY_MAX	509
 
+struct pbft_apply;
 struct pbft_background;
 struct pbft_cached;
 struct pbft_undo_index;
-struct pbft_recent;
-struct pbft_skipped;
 struct pbft_sums;
-struct pbft_traces;
 struct pbft_service_ops;
 struct pbft_voters;
-struct pbft_waiters;
 
 /*
  * A read-only view of the state. If @past is NULL, it shows what @txn sees. Otherwise it shows an
@@ -239,47 +231,11 @@ struct pbft_store {
 	struct pbft_page_sum sum;
 	u32 n_snapshots;
 	struct pbft_snapshot *snapshots[PBFT_SNAPSHOTS_MAX];	/* in ascending order of seq */
-	/*
-	 * Tracks which batch last changed each key, for read-only requests. It is NULL until it is
-	 * first needed.
-	 */
-	struct pbft_recent *recent;
-	struct pbft_store_results read_result;	/* buffer for the result of the last read */
-	/*
-	 * Read-only requests that wait for the state to change (long polls). NULL if unsupported.
-	 */
-	struct pbft_waiters *waiters;
-	/*
-	 * Units of work that the service has done in the current batch. The service mvcc limits
-	 * them, to bound a batch's execution time (services/mvcc/record.c).
-	 */
-	u64 batch_work;
-	/* This batch has already updated the clock by which the leases of mvcc expire. */
-	bool batch_ticked;
-	/* Operations that must not be executed (apply/skip.c); NULL: not loaded yet. */
-	struct pbft_skipped *skipped;
-	u32 n_skipped;
+	/* The state of execution (apply/apply.h), and its destructor. NULL if nothing is executed. */
+	struct pbft_apply *apply;
+	void (*free_apply)(struct pbft_apply *apply);
 	/* The membership, as of the last batch or pbft_store_members(). */
 	struct pbft_members members;
-	/*
-	 * The operation at which execution has stopped. Either it made the service fail even when
-	 * it was retried in a new process, or a vote on skipping it is undecided (@withheld).
-	 */
-	struct pbft_failed {
-		struct pbft_log_head head;
-		u32 number;		/* the operation's number in its batch; 0: none failed */
-		/* The service failed by crashing, as opposed to running out of time or memory. */
-		bool crashed;
-	} failed;
-	/*
-	 * An operation that makes the service fail. This replica has voted to skip it
-	 * (pbftd/membership/failure_vote.c), and therefore must not execute it.
-	 */
-	struct pbft_withheld {
-		u64 seq;
-		u32 number;
-	} withheld;
-	struct pbft_traces *traces;	/* checksums of recent operations, or NULL */
 	bool staged[PBFT_TREE_PAGES];
 	struct pbft_tree_node stage_node[PBFT_TREE_PAGES];
 	/*
@@ -291,22 +247,8 @@ struct pbft_store {
 	u8 *mapped[PBFT_TREE_PAGES];	/* other such pages, in temporary files */
 	struct pbft_pin pins[PBFT_PINS];
 	u64 used, limit;	/* bytes of keys and values, and their limit */
-	/*
-	 * A client has tried to send several operations in one request, which needs cluster version
-	 * 1. This flag is local, and not part of the replicated state.
-	 */
-	bool wants_cluster_version;
-	bool wakes_voter;	/* the daemon should check at once whether it has a vote to submit */
-	/* The voters have agreed on @limit through the log (apply/limit.c). */
-	bool limit_replicated;
 	u64 limit_falls_at;	/* batch at which a lower @limit takes effect; 0: none */
 	u32 installs;		/* number of fetched states installed */
-	/*
-	 * How many requests of open (unregistered) clients this process has examined. Voters submit
-	 * these requests on the clients' behalf, and a request that exceeds its voter's quota is
-	 * not counted.
-	 */
-	u32 open_requests;
 	bool refused;		/* a write was refused because it would exceed @limit */
 	char err[PBFT_ERR_MAX];
 	char lost[PBFT_ERR_MAX];	/* why snapshots could not be restored, or "" */

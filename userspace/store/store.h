@@ -30,21 +30,7 @@ void pbft_store_close(struct pbft_store *st);
 /* Durably assign the database to replica @self in @epoch. Return 0 or -errno. */
 int pbft_store_set_epoch(struct pbft_store *st, u32 epoch, u32 self);
 
-/* ---- membership (apply/membership.c) ------------------------------------ */
-
-/* Bring st->members up to date. Return 0, or -errno with st->err. */
-int pbft_store_members(struct pbft_store *st);
-/* Return the last batch of our epoch according to st->members, or 0 if it is not known. */
-u64 pbft_store_epoch_end(const struct pbft_store *st);
-/*
- * Return the last batch for which the replica may send LOGGED replies. A LOGGED reply is sent
- * before execution, and promises the client that its request will execute. The limit is therefore
- * at most @safe_seq, the last batch for which the store is sure to have space. It is also capped at
- * the end of the epoch, and at a batch that revokes a client.
- */
-u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq);
-
-/* ---- execution (apply/batch.c) ----------------------------------------- */
+/* ---- batches and their commits ----------------------------------------- */
 
 struct pbft_store_req {
 	u32 client;
@@ -55,29 +41,9 @@ struct pbft_store_req {
 
 void pbft_store_results_free(struct pbft_store_results *res);
 
-/**
- * pbft_store_apply() - execute the batch that leads to @head
- * @res: one result is appended for each request
- *
- * A preceding tentative batch becomes final. Nothing is durable before pbft_store_commit(). @count
- * is 0 for a null batch. Return 0; -EINVAL if @head is not the next sequence number; or -EIO,
- * -ENOSPC or -ENOMEM with st->err, after which the store must be closed.
- */
-int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
-		     const struct pbft_store_req *reqs, u32 count,
-		     struct pbft_store_results *res);
-/**
- * pbft_store_apply_tentative() - like pbft_store_apply(), but execute the batch tentatively
- *
- * Until the batch is final it is not made durable and enters no digest. Only execution and reads
- * see its effects; all other functions see the state before it.
- */
-int pbft_store_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
-			       const struct pbft_store_req *reqs, u32 count,
-			       struct pbft_store_results *res);
 /*
- * Make the tentatively executed batch final. This and the next two functions have the same return
- * values as pbft_store_apply(), and do nothing if there is no tentative batch.
+ * Make the tentatively executed batch final. This and the next two functions return 0, or -errno
+ * with st->err, and do nothing if there is no tentative batch.
  */
 int pbft_tentative_confirm(struct pbft_store *st);
 /* Roll back the tentative batch and discard it. */
@@ -87,26 +53,6 @@ int pbft_tentative_rollback(struct pbft_store *st);
  * the head before that batch.
  */
 int pbft_tentative_suspend(struct pbft_store *st);
-/**
- * pbft_store_read() - answer a read-only request from the state at st->head
- * @res: its data is valid until the next call
- * @since: the result is the same in every state from this batch on
- *
- * Only operations that change nothing, and requests for stored results, are answered. Return 1 with
- * an answer, 0 without one, or -errno with st->err.
- */
-int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
-		    struct pbft_result *res, u64 *since);
-/*
- * Return the hashes of the keys (invalidation tags) that the last read depended on, for the read
- * cache, or NULL if its result must not be cached.
- */
-const struct pbft_tags *pbft_recent_read_tags(const struct pbft_store *st);
-/*
- * Return the hashes of the keys (invalidation tags) that were written since the last call, or NULL
- * if all results in the read cache are stale. The list is valid until the next batch.
- */
-const struct pbft_tags *pbft_recent_changes(struct pbft_store *st);
 /* Make all applied batches durable, except a tentative one. */
 int pbft_store_commit(struct pbft_store *st);
 /*
@@ -115,29 +61,6 @@ int pbft_store_commit(struct pbft_store *st);
  * checkpoint, and the later batches are applied again.
  */
 int pbft_store_flush(struct pbft_store *st);
-
-/*
- * Record durably that operation @number of batch @seq must not be executed (the option --skip). Its
- * client gets a refusal instead. All replicas must skip the same operations, or their states
- * diverge. Return 0, or -errno with a message in st->err.
- */
-int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number);
-
-/* ---- checksums of recent operations (apply/op_digest.c) ------------------------- */
-
-struct pbft_traced {
-	u64 seq, sum;		/* @sum: checksum of the operation's result and writes */
-	u32 number, client;
-	u32 len;		/* length of the operation */
-	u8 text[44];		/* first bytes of the operation */
-};
-
-/*
- * Look up the checksum of a recently executed operation. Find the first checksum record at or after
- * operation @number of batch @seq, and return the record @skip positions later, or NULL if there is
- * none.
- */
-const struct pbft_traced *pbft_traced_from(struct pbft_store *st, u64 seq, u32 number, u32 skip);
 
 /* ---- savepoints (savepoint.c) ------------------------------------------------- */
 

@@ -133,7 +133,7 @@ void db_make(struct fuzz_db *db, u32 batches)
 
 	db_make_dir(db);
 	opts = db_options(db, false, false);
-	fuzz_check(!pbft_store_open(&st, &opts, err, sizeof(err)), "%s", err);
+	fuzz_check(!pbft_apply_open(&st, &opts, err, sizeof(err)), "%s", err);
 	for (seq = 1; seq <= batches; seq++)
 		fuzz_check(!db_apply_usual(st, seq) &&
 			   (seq % DB_INTERVAL || !pbft_store_checkpoint(st, &root)),

@@ -7,7 +7,7 @@
 #define PBFT_FUZZ_DB_H
 
 #include "fuzz.h"
-#include "store/store.h"
+#include "apply/apply.h"
 
 #define DB_CLIENT	100u	/* this id and the next have sessions */
 #define DB_MAP_SIZE	(32u << 20)

@@ -180,7 +180,7 @@ static void open_and_use(struct fuzz_in *in)
 	struct pbft_digest root;
 	struct pbft_store *st;
 	bool sound = false;
-	int ret = pbft_store_open(&st, &opts, err, sizeof(err));
+	int ret = pbft_apply_open(&st, &opts, err, sizeof(err));
 
 	if (ret) {
 		fuzz_check(ret < 0 && !strncmp(err, db.dir, strlen(db.dir)),

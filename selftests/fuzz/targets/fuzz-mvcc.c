@@ -51,9 +51,9 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	db_make_dir(&db);
 	opts = db_options(&db, false, false);
 	opts.service = &pbft_service_mvcc;
-	opts.execute_vote = pbft_vote_execute;
 	opts.voters = pbft_voters_init(&voters, &(struct pbft_config){ .n = 1 });
-	fuzz_check(!pbft_store_open(&st, &opts, err, sizeof(err)), "%s", err);
+	fuzz_check(!pbft_apply_open(&st, &opts, err, sizeof(err)), "%s", err);
+	st->apply->execute_vote = pbft_vote_execute;
 	fill();
 	fuzz_check(!pbft_store_root(st, &root), "%s", st->err);
 	return 0;

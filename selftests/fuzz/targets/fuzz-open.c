@@ -162,7 +162,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	opts.open_clients = true;
 	opts.voters = pbft_voters_init(&voters, &(struct pbft_config){ .n = 4, .f = 1 });
 	cluster.cfg.cluster = opts.cluster;
-	fuzz_check(!pbft_store_open(&st, &opts, err, sizeof(err)), "%s", err);
+	fuzz_check(!pbft_apply_open(&st, &opts, err, sizeof(err)), "%s", err);
 	begin_relay_quotas();
 	fuzz_check(!pbft_frontend_open(&frontend, &cluster, 0, voter) &&
 		   !pbft_frontend_copy(frontend.state, st, 0) && !pbft_pubkey(usual.q.reply_key, client) &&
@@ -188,7 +188,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	struct pbft_store_req reqs[6];
 	struct pbft_digest before = others(), after;
 	const u32 count = 1 + fuzz_below(&in, ARRAY_SIZE(reqs));
-	const u32 looked_at = st->open_requests;
+	const u32 looked_at = st->apply->open_requests;
 	struct exchange exchanges[ARRAY_SIZE(reqs)];
 
 	for (u32 i = 0; i < count; i++) {
@@ -196,7 +196,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 		reqs[i] = relayed(&in, &exchanges[i].r, 2 + i);
 	}
 	fuzz_check(!pbft_store_apply_tentative(st, &head, reqs, count, &res), "%s", st->err);
-	check_relay_quotas(reqs, count, st->open_requests - looked_at);
+	check_relay_quotas(reqs, count, st->apply->open_requests - looked_at);
 	after = others();
 	fuzz_check(pbft_digest_eq(&before, &after), "an open client has changed a key of others");
 	st->tentative.where = PBFT_TENTATIVE_NONE;

@@ -52,7 +52,7 @@ static struct pbft_store *open_store(const struct fuzz_db *db)
 	struct pbft_store *st;
 
 	db_restore(db);
-	fuzz_check(!pbft_store_open(&st, &opts, err, sizeof(err)), "%s", err);
+	fuzz_check(!pbft_apply_open(&st, &opts, err, sizeof(err)), "%s", err);
 	return st;
 }
 

@@ -117,7 +117,7 @@ static void enabling(void)
 	ok(!ready_needs(-1), "at first, a machine of any release may become a voter");
 	begin(0);
 	add(pbft_kv_put(next_op(), 64, "early", 5, "", 0));
-	ok(!may_pack(CLIENT) && st->wants_cluster_version,
+	ok(!may_pack(CLIENT) && st->apply->wants_cluster_version,
 	   "a new cluster refuses packing, and notes that a client wants it");
 	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR && res.len == 1 &&
 	   res.buf[0] == PBFT_KV_INVALID && !has_key("early"),

@@ -18,7 +18,8 @@ struct entry {
 } __packed;
 
 static const struct pbft_service_ops service = { .name = "test", .refuses = true };
-static struct pbft_store ours, theirs;
+static struct pbft_apply apply[2];
+static struct pbft_store ours = { .apply = &apply[0] }, theirs = { .apply = &apply[1] };
 static struct pbft_trace trace, peer;
 static u32 asked[4];		/* number of datagrams sent to each replica */
 static struct {
@@ -171,7 +172,7 @@ int main(void)
 	log = logged();
 	ok(!log[0] && pbft_trace_deadline(&trace) == U64_MAX,
 	   "the search ends if the peers have discarded their checksums: %s", log);
-	free(ours.traces);
-	free(theirs.traces);
+	free(apply[0].traces);
+	free(apply[1].traces);
 	return done_testing();
 }

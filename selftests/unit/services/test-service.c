@@ -38,7 +38,7 @@ static int open_as(const struct pbft_service_ops *s, const char *name)
 		.dir = test_path(name), .cluster = TEST_CLUSTER, .epoch = 1, .service = s,
 		.map_size = 1u << 22,
 	};
-	int rc = pbft_store_open(&st, &opts, err, sizeof(err));
+	int rc = pbft_apply_open(&st, &opts, err, sizeof(err));
 
 	if (!rc)
 		st->opts.dir = "test store";	/* test_path() reuses its buffer */

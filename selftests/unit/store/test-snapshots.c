@@ -63,7 +63,7 @@ static int open_as(struct pbft_store **st, const char *name, enum pbft_sync sync
 	};
 
 	err[0] = 0;
-	return pbft_store_open(st, &opts, err, PBFT_ERR_MAX);
+	return pbft_apply_open(st, &opts, err, PBFT_ERR_MAX);
 }
 
 static int run_child(const struct plan *l)
@@ -516,7 +516,7 @@ static void test_full(void)
 
 		opts.dir = test_path("full");
 		opts.space += 256 << 10;
-		if (pbft_store_open(&st, &opts, err, sizeof(err))) {
+		if (pbft_apply_open(&st, &opts, err, sizeof(err))) {
 			right = strstr(err, "cannot map");
 			continue;
 		}

@@ -171,13 +171,13 @@ static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 		   const struct pbft_store_req *reqs, u32 count, bool tentative)
 {
 	const u64 began = app->backend->open_clients && has_relayed(reqs, count) ? now_ns() : 0;
-	const u32 before = app->st->open_requests;
+	const u32 before = app->st->apply->open_requests;
 	const int rc = tentative ?
 			       pbft_store_apply_tentative(app->st, head, reqs, count,
 							  &app->open->results) :
 			       pbft_store_apply(app->st, head, reqs, count, &app->open->results);
 
-	if (began && app->st->open_requests != before)
+	if (began && app->st->apply->open_requests != before)
 		pbft_time_budget_charge(&app->open_share, began, now_ns() - began);
 	return rc;
 }

@@ -44,7 +44,7 @@ static void announce(const struct pbft_announce *r, u64 peers, bool ask)
 		PBFT_XFER_OF(PBFT_XFER_LIMIT), .rid = cpu_to_le32(ask ? ANSWER : 0),
 		.level = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0) |
 			 (r->offering & self ? OFFERING : 0) | (r->resizing & self ? RESIZING : 0),
-		.seq = cpu_to_le64(r->st->limit_replicated ? r->st->opts.map_size : size),
+		.seq = cpu_to_le64(r->st->apply->limit_replicated ? r->st->opts.map_size : size),
 		.offset = cpu_to_le64(size),
 	};
 
@@ -135,7 +135,7 @@ u64 pbft_announce_urgent_voters(const struct pbft_announce *r)
 	const u64 heard = announcers(r), least = smallest_size(r);
 	u64 most = 0;
 
-	if (!r->began_empty || r->st->limit_replicated || (heard & ~r->can_vote) ||
+	if (!r->began_empty || r->st->apply->limit_replicated || (heard & ~r->can_vote) ||
 	    !pbft_is_quorum(&r->backend->voters, heard))
 		return 0;
 	for (u32 i = 0; i < r->backend->voters.n; i++)
@@ -259,7 +259,7 @@ static int update_own_size(struct pbft_announce *r)
 
 	if (r->learning)
 		size = size_of_peers(r);
-	else if (resizing && !r->st->limit_replicated && too_few_can_vote(r))
+	else if (resizing && !r->st->apply->limit_replicated && too_few_can_vote(r))
 		size = r->st->opts.map_size;
 	if (!size)
 		return 0;
@@ -334,7 +334,7 @@ u64 pbft_announce_safe_seq(const struct pbft_announce *r)
 	 * A vote is expected if we, or more than f voters, have a --map-size other than the
 	 * announced size (r->resizing).
 	 */
-	if (!r->st->limit_replicated &&
+	if (!r->st->apply->limit_replicated &&
 	    (r->resizing & BIT_ULL(b->self) || pbft_has_honest(&b->voters, r->resizing)))
 		return 0;
 	return pbft_quota_safe_seq(r->st, b->batch_limit);
@@ -345,7 +345,7 @@ int pbft_announce_installed(struct pbft_announce *r)
 	u64 *own = &r->allowed[r->backend->self];
 	const int err = set_limit(r);
 
-	if (err || r->st->limit_replicated || r->st->used <= r->st->limit)
+	if (err || r->st->apply->limit_replicated || r->st->used <= r->st->limit)
 		return err;
 	pbft_log(LOG_WARNING, "the state fetched from peers has %llu bytes, which exceeds the store limit of %llu bytes (see --map-size); raising the local limit to twice the size of that state",
 		 (unsigned long long)r->st->used, (unsigned long long)r->st->limit);

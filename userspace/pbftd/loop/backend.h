@@ -7,6 +7,7 @@
 #ifndef PBFT_PBFTD_LOOP_BACKEND_H
 #define PBFT_PBFTD_LOOP_BACKEND_H
 
+#include "apply/apply.h"
 #include "core/core.h"
 #include "lib/netlink/netlink.h"
 #include "pbftd/transfer/fetch.h"

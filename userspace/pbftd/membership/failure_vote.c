@@ -46,7 +46,7 @@ static int no_memory(struct pbft_node_config *p)
 /* ---- votes of earlier runs ------------------------------------------------------------- */
 
 /*
- * If the file @name holds our vote to skip an operation, record that operation in st->withheld so
+ * If the file @name holds our vote to skip an operation, record that operation in st->apply->withheld so
  * that we do not execute it. Keep only the latest such operation. Earlier votes are all decided,
  * because a replica does not execute past an operation whose vote is undecided.
  */
@@ -61,9 +61,9 @@ static int load_vote(struct pbft_node_config *p, struct pbft_store *st, const ch
 		return 0;
 	seq = le64_to_cpu(cert_id.batch);
 	rc = pbft_node_load_cert(p, cert_id, &s);
-	if (s && (seq > st->withheld.seq || (seq == st->withheld.seq &&
-					     le16_to_cpu(cert_id.operation) > st->withheld.number)))
-		st->withheld = (struct pbft_withheld){ seq, le16_to_cpu(cert_id.operation) };
+	if (s && (seq > st->apply->withheld.seq || (seq == st->apply->withheld.seq &&
+					     le16_to_cpu(cert_id.operation) > st->apply->withheld.number)))
+		st->apply->withheld = (struct pbft_withheld){ seq, le16_to_cpu(cert_id.operation) };
 	free(s);
 	return rc;
 }
@@ -74,7 +74,7 @@ int pbft_failure_votes_load(struct pbft_node_config *p, struct pbft_store *st)
 	const struct dirent *e;
 	int rc = dir || errno == ENOENT ? 0 : -errno;
 
-	st->withheld = (struct pbft_withheld){ 0 };
+	st->apply->withheld = (struct pbft_withheld){ 0 };
 	if (rc)
 		snprintf(p->err, sizeof(p->err), "%.300s cannot be read: %s", p->dir, strerror(-rc));
 	while (dir && !rc && (e = readdir(dir)))

@@ -45,7 +45,7 @@ struct pbft_failure_vote {
 
 /* On failure, the functions below return -errno with a message in p->err. */
 
-/* Set st->withheld to the operation, if any, that we voted to skip in an earlier run. */
+/* Set st->apply->withheld to the operation, if any, that we voted to skip in an earlier run. */
 int pbft_failure_votes_load(struct pbft_node_config *p, struct pbft_store *st);
 /*
  * Start the agreement on skipping the operation @at, at which our service has failed. A previous

@@ -23,7 +23,7 @@ struct pbft_usage_log {
 
 static void log_limit(struct pbft_usage_log *u, const struct pbft_store *st)
 {
-	if (!st->limit_replicated || st->limit == u->limit)
+	if (!st->apply->limit_replicated || st->limit == u->limit)
 		return;
 	u->limit = st->limit;
 	pbft_log(LOG_INFO, "the voters have agreed on a store limit of %llu bytes; this daemon's --map-size is %zu bytes",
@@ -57,7 +57,7 @@ static void check_usage(struct pbft_usage_log *u, struct pbft_store *st,
 					"the store is nearly full",
 			 strcmp(pbft_store_service_name(st), "mvcc") ? "delete records" :
 			 "discard the history with \"pbft-kv compact\"");
-		if (!st->limit_replicated && !b->can_vote)
+		if (!st->apply->limit_replicated && !b->can_vote)
 			pbft_log(LOG_WARNING,
 				 "this daemon cannot vote on the store limit, because %s",
 				 b->why_no_client);

@@ -69,7 +69,7 @@ static int propose(struct pbft_proposal *p, u64 now)
 	if (is.active < PBFT_CLUSTER_VERSION) {
 		if (st->opts.migrate && now - p->began >= NSEC_PER_SEC)
 			log_migration(p->state, lacking);
-		ret = !lacking && (st->wants_cluster_version || st->opts.migrate);
+		ret = !lacking && (st->apply->wants_cluster_version || st->opts.migrate);
 		p->value = PBFT_CLUSTER_VERSION;
 	} else {
 		ret = offers_migration(p, &is, now);

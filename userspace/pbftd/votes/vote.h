@@ -43,7 +43,7 @@ struct pbft_vote_kind {
 	int (*execute)(struct pbft_op *op, const struct pbft_ballot *b);
 	size_t size;
 	void (*begin)(struct pbft_proposal *p);
-	/* Called at least once a second, after each answer, and if st->wakes_voter is set. */
+	/* Called at least once a second, after each answer, and if st->apply->wakes_voter is set. */
 	int (*propose)(struct pbft_proposal *p, u64 now);
 	void (*submitting)(struct pbft_proposal *p, u64 now);
 	/* @result is NULL if the submission has failed. */

@@ -238,9 +238,9 @@ static int run(struct pbft_task *t, u64 now)
 {
 	struct daemon *d = t->d;
 
-	if (now < t->due && !d->store->wakes_voter && !d->announce->changed)
+	if (now < t->due && !d->store->apply->wakes_voter && !d->announce->changed)
 		return 0;
-	d->store->wakes_voter = false;
+	d->store->apply->wakes_voter = false;
 	d->announce->changed = false;
 	return pbft_daemon_error(d, vote(t, t->state, now), d->store->err);
 }

@@ -61,8 +61,8 @@ int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick)
 	 * Expire leases and purge history. The first clock update (tick) of a batch does so even if
 	 * the batch has used up its work budget, so that heavy requests cannot starve expiry.
 	 */
-	if (!op->st->batch_ticked || !mvcc_batch_is_full(&m)) {
-		op->st->batch_ticked = true;
+	if (!op->st->apply->batch_ticked || !mvcc_batch_is_full(&m)) {
+		op->st->apply->batch_ticked = true;
 		mvcc_release(&m);
 		err = mvcc_expire_leases(&m) ?: mvcc_expire_uploads(&m) ?: mvcc_purge(&m, PURGE_EVENTS);
 	}

@@ -113,7 +113,7 @@ int mvcc_purge(struct mvcc *m, u32 events)
 			break;
 		meta->purged_rev = e.v.pos.rev;
 		meta->purged_index = e.v.pos.index + 1;
-		m->op->st->batch_work += MVCC_WRITE;
+		m->op->st->apply->batch_work += MVCC_WRITE;
 		err = purge_event(m, &e, &bytes);
 	}
 	return err;

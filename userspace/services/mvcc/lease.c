@@ -217,7 +217,7 @@ int mvcc_expire_leases(struct mvcc *m)
 		id = mvcc_number_at(&key, 9, 8);
 		ret = load(m, id, &l) ?: end_lease(m, id, &l);
 		deadline_key(&k, id, &l);
-		m->op->st->batch_work += (1 + l.keys) * (MVCC_WRITE + MVCC_SEEK);
+		m->op->st->apply->batch_work += (1 + l.keys) * (MVCC_WRITE + MVCC_SEEK);
 	}
 	return ret > 0 ? mvcc_damaged(m) : ret == -ENOENT ? 0 : ret;
 }

@@ -171,7 +171,7 @@ int mvcc_end(struct mvcc *m)
 
 bool mvcc_batch_is_full(const struct mvcc *m)
 {
-	return !m->op->read && m->op->st->batch_work > BATCH_WORK;
+	return !m->op->read && m->op->st->apply->batch_work > BATCH_WORK;
 }
 
 void mvcc_begin_request(struct mvcc *m)
@@ -185,7 +185,7 @@ int mvcc_charge_work(struct mvcc *m, u32 work)
 {
 	m->work += work;
 	if (!m->op->read)
-		m->op->st->batch_work += work;
+		m->op->st->apply->batch_work += work;
 	if (m->work <= m->work_max)
 		return 0;
 	return m->work_max == SMALL_WORK ? MVCC_BUSY : PBFT_MVCC_TOO_MANY_KEYS;

@@ -118,7 +118,7 @@ int mvcc_op_commit(struct mvcc *m, struct mvcc_reader *r)
 	}
 	ret = assemble(m, &u, request) ?: erase(m, &u) ?:
 	      mvcc_op_requests(m, &(struct mvcc_reader){ request, len, false });
-	m->op->st->batch_work += len / 64;
+	m->op->st->apply->batch_work += len / 64;
 	free(request);
 	return ret;
 }

@@ -72,7 +72,7 @@ int side_open(struct side *s)
 	opts.dir = s->dir;
 	opts.service = s->ops;
 	opts.any_version = true;
-	return pbft_store_open(&s->st, &opts, s->err, sizeof(s->err));
+	return pbft_apply_open(&s->st, &opts, s->err, sizeof(s->err));
 }
 
 int side_restart(struct side *s)

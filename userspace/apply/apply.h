@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Executes batches and read-only requests on a store. */
+#ifndef PBFT_APPLY_APPLY_H
+#define PBFT_APPLY_APPLY_H
+
+#include "store/service_ops.h"
+
+struct pbft_ballot;
+
+/* What execution keeps in memory, as st->apply. None of it is part of the replicated state. */
+struct pbft_apply {
+	/* Executes the voters' votes: pbft_vote_execute(), or NULL if the log has none. */
+	int (*execute_vote)(struct pbft_op *op, const struct pbft_ballot *b);
+	/*
+	 * Tracks which batch last changed each key, for read-only requests. It is NULL until it is
+	 * first needed.
+	 */
+	struct pbft_recent *recent;
+	struct pbft_store_results read_result;	/* buffer for the result of the last read */
+	/*
+	 * Read-only requests that wait for the state to change (long polls). NULL if unsupported.
+	 */
+	struct pbft_waiters *waiters;
+	/*
+	 * Units of work that the service has done in the current batch. The service mvcc limits
+	 * them, to bound a batch's execution time (services/mvcc/record.c).
+	 */
+	u64 batch_work;
+	/* This batch has already updated the clock by which the leases of mvcc expire. */
+	bool batch_ticked;
+	/* Operations that must not be executed (skip.c); NULL: not loaded yet. */
+	struct pbft_skipped *skipped;
+	u32 n_skipped;
+	/*
+	 * The operation at which execution has stopped. Either it made the service fail even when
+	 * it was retried in a new process, or a vote on skipping it is undecided (@withheld).
+	 */
+	struct pbft_failed {
+		struct pbft_log_head head;
+		u32 number;		/* the operation's number in its batch; 0: none failed */
+		/* The service failed by crashing, as opposed to running out of time or memory. */
+		bool crashed;
+	} failed;
+	/*
+	 * An operation that makes the service fail. This replica has voted to skip it
+	 * (pbftd/membership/failure_vote.c), and therefore must not execute it.
+	 */
+	struct pbft_withheld {
+		u64 seq;
+		u32 number;
+	} withheld;
+	struct pbft_traces *traces;	/* checksums of recent operations, or NULL */
+	/*
+	 * A client has tried to send several operations in one request, which needs cluster version
+	 * 1. This flag is local, and not part of the replicated state.
+	 */
+	bool wants_cluster_version;
+	bool wakes_voter;	/* the daemon should check at once whether it has a vote to submit */
+	/* The voters have agreed on @limit through the log (limit.c). */
+	bool limit_replicated;
+	/*
+	 * How many requests of open (unregistered) clients this process has examined. Voters submit
+	 * these requests on the clients' behalf, and a request that exceeds its voter's quota is
+	 * not counted.
+	 */
+	u32 open_requests;
+};
+
+/* Like pbft_store_open(), for a store that executes operations. pbft_store_close() closes it. */
+int pbft_apply_open(struct pbft_store **out, const struct pbft_store_opts *opts, char *err,
+		    size_t errlen);
+
+/* ---- membership (membership.c) ------------------------------------ */
+
+/* Bring st->members up to date. Return 0, or -errno with st->err. */
+int pbft_store_members(struct pbft_store *st);
+/* Return the last batch of our epoch according to st->members, or 0 if it is not known. */
+u64 pbft_store_epoch_end(const struct pbft_store *st);
+/*
+ * Return the last batch for which the replica may send LOGGED replies. A LOGGED reply is sent
+ * before execution, and promises the client that its request will execute. The limit is therefore
+ * at most @safe_seq, the last batch for which the store is sure to have space. It is also capped at
+ * the end of the epoch, and at a batch that revokes a client.
+ */
+u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq);
+
+/* ---- execution (batch.c, read.c, skip.c) ----------------------------------- */
+
+/**
+ * pbft_store_apply() - execute the batch that leads to @head
+ * @res: one result is appended for each request
+ *
+ * A preceding tentative batch becomes final. Nothing is durable before pbft_store_commit(). @count
+ * is 0 for a null batch. Return 0; -EINVAL if @head is not the next sequence number; or -EIO,
+ * -ENOSPC or -ENOMEM with st->err, after which the store must be closed.
+ */
+int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
+		     const struct pbft_store_req *reqs, u32 count,
+		     struct pbft_store_results *res);
+/**
+ * pbft_store_apply_tentative() - like pbft_store_apply(), but execute the batch tentatively
+ *
+ * Until the batch is final it is not made durable and enters no digest. Only execution and reads
+ * see its effects; all other functions see the state before it.
+ */
+int pbft_store_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
+			       const struct pbft_store_req *reqs, u32 count,
+			       struct pbft_store_results *res);
+/**
+ * pbft_store_read() - answer a read-only request from the state at st->head
+ * @res: its data is valid until the next call
+ * @since: the result is the same in every state from this batch on
+ *
+ * Only operations that change nothing, and requests for stored results, are answered. Return 1 with
+ * an answer, 0 without one, or -errno with st->err.
+ */
+int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
+		    struct pbft_result *res, u64 *since);
+/*
+ * Return the hashes of the keys (invalidation tags) that the last read depended on, for the read
+ * cache, or NULL if its result must not be cached.
+ */
+const struct pbft_tags *pbft_recent_read_tags(const struct pbft_store *st);
+/*
+ * Return the hashes of the keys (invalidation tags) that were written since the last call, or NULL
+ * if all results in the read cache are stale. The list is valid until the next batch.
+ */
+const struct pbft_tags *pbft_recent_changes(struct pbft_store *st);
+/*
+ * Record durably that operation @number of batch @seq must not be executed (the option --skip). Its
+ * client gets a refusal instead. All replicas must skip the same operations, or their states
+ * diverge. Return 0, or -errno with a message in st->err.
+ */
+int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number);
+
+/* ---- checksums of recent operations (op_digest.c) ------------------------- */
+
+struct pbft_traced {
+	u64 seq, sum;		/* @sum: checksum of the operation's result and writes */
+	u32 number, client;
+	u32 len;		/* length of the operation */
+	u8 text[44];		/* first bytes of the operation */
+};
+
+/*
+ * Look up the checksum of a recently executed operation. Find the first checksum record at or after
+ * operation @number of batch @seq, and return the record @skip positions later, or NULL if there is
+ * none.
+ */
+const struct pbft_traced *pbft_traced_from(struct pbft_store *st, u64 seq, u32 number, u32 skip);
+
+#endif /* PBFT_APPLY_APPLY_H */
