@@ -613,12 +613,6 @@ int pbft_replica_set_key(struct pbft_replica *r, u8 key_id)
 	return 0;
 }
 
-void pbft_replica_stop(struct pbft_replica *r, const char *reason)
-{
-	pbft_stop(r->core, reason);
-	flush(r);
-}
-
 int pbft_replica_step_down(struct pbft_replica *r, bool leaving)
 {
 	int rc;

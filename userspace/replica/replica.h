@@ -181,8 +181,6 @@ int pbft_replica_set_key(struct pbft_replica *r, u8 key_id);
 /* Wrappers for pbft_force_checkpoint() and pbft_step_down(), which core.h describes. */
 void pbft_replica_force_checkpoint(struct pbft_replica *r);
 int pbft_replica_step_down(struct pbft_replica *r, bool leaving);
-/* Stop permanently. @reason is a message for the operator; it is not copied. */
-void pbft_replica_stop(struct pbft_replica *r, const char *reason);
 
 void pbft_replica_status(const struct pbft_replica *r, struct pbft_status *st);
 const struct pbft_counters *pbft_replica_counters(const struct pbft_replica *r);
