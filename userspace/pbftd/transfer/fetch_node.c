@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * Fetches one Merkle tree node in chunks from one peer, and verifies it against the digest in its
- * parent. A peer that sends a wrong node is not asked again as long as another peer is left.
- */
+/* Fetches one Merkle tree node in chunks from one peer. fetch_verify.c checks what has arrived. */
 #include <errno.h>
 #include <stdio.h>
-#include "store/page_reuse.h"
 #include "serve_cache.h"
-#include "sketch.h"
 
 #define RTO_MAX	(1600 * NSEC_PER_MSEC)
 #define PEER_PAUSE	(500 * NSEC_PER_MSEC)	/* initial backoff for a peer that gives no data */
@@ -26,13 +21,6 @@
  * before its timeout.
  */
 #define LOSSY		(10 * NSEC_PER_SEC)
-
-enum xfer_chunk {
-	CHUNK_TODO,
-	CHUNK_REQUESTED,
-	CHUNK_RECEIVED,
-	CHUNK_LOCAL,	/* available locally, so never requested */
-};
 
 /* Add @n to the number of chunks in flight for @j. */
 static void add_inflight(struct pbft_xfer *x, struct xfer_job *j, int n)
@@ -55,11 +43,6 @@ u64 pbft_xfer_job_page_size(const struct pbft_xfer *x, const struct xfer_job *j)
 	return j->used && j->level >= PBFT_TREE_PAGE_LEVEL ? x->target.page[j->index].size : 0;
 }
 
-static bool is_large(const struct pbft_xfer *x, const struct xfer_job *j)
-{
-	return pbft_xfer_job_page_size(x, j) > XFER_LARGE;
-}
-
 void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j)
 {
 	add_inflight(x, j, -j->inflight);
@@ -68,13 +51,6 @@ void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j)
 }
 
 /* ---- requesting chunks from peers ------------------------------------------ */
-
-static u32 chunk_len(const struct pbft_xfer *x, const struct xfer_job *j, u32 chunk)
-{
-	u32 max = xfer_chunk_max(x);
-
-	return min((u64)max, j->size - (u64)chunk * max);
-}
 
 static void request_chunks(struct pbft_xfer *x, const struct xfer_job *j, u32 chunk, u8 more)
 {
@@ -225,7 +201,7 @@ static void peer_pause(struct pbft_xfer *x, u32 peer, u64 now)
 }
 
 /* Request from @peer all chunks of @j that we lack locally. No chunk of @j may be in flight. */
-static void assign(struct pbft_xfer *x, struct xfer_job *j, u32 peer, u64 now)
+void pbft_xfer_job_assign(struct pbft_xfer *x, struct xfer_job *j, u32 peer, u64 now)
 {
 	u32 i;
 
@@ -248,10 +224,6 @@ static void assign(struct pbft_xfer *x, struct xfer_job *j, u32 peer, u64 now)
 	request_again(x, j);
 }
 
-/*
- * Fetch the whole node again from one other peer. All chunks then come from that peer, so it alone
- * is to blame if the node is wrong.
- */
 void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	int peer;
@@ -259,7 +231,7 @@ void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	add_inflight(x, j, -j->inflight);
 	peer = pick_peer(x, now);
 	if (peer >= 0) {
-		assign(x, j, peer, now);
+		pbft_xfer_job_assign(x, j, peer, now);
 		return;
 	}
 	x->retry = min(x->retry, now + XFER_TIMEOUT);
@@ -286,6 +258,13 @@ static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 		return 0;
 	pbft_xfer_job_free(x, j);
 	return -ENOMEM;
+}
+
+int pbft_xfer_job_to_page(struct pbft_xfer *x, struct xfer_job *j)
+{
+	free_buffers(x, j);
+	j->level = PBFT_TREE_PAGE_LEVEL;
+	return job_memory(x, j);
 }
 
 /*
@@ -424,7 +403,7 @@ int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now)
  * Called when @j has received its tree node. Cancel the other fetches of that node, and back off
  * from the peers that were slower.
  */
-static void stop_others(struct pbft_xfer *x, const struct xfer_job *j, u64 now)
+void pbft_xfer_job_stop_others(struct pbft_xfer *x, const struct xfer_job *j, u64 now)
 {
 	struct xfer_job *k;
 
@@ -456,165 +435,6 @@ struct xfer_job *pbft_xfer_job_find(struct pbft_xfer *x, u32 peer,
 			return j;
 	}
 	return NULL;
-}
-
-static int receive_interior(struct pbft_xfer *x, struct xfer_job *j, u64 now)
-{
-	u32 first, n, i;
-
-	if (!pbft_tree_decode(&x->target, j->level, j->index, j->buf, j->size))
-		return 1;
-	stop_others(x, j, now);
-	x->known[j->level][j->index] = true;
-	n = pbft_tree_children(j->level, j->index, &first);
-	for (i = first; i < first + n; i++)
-		pbft_xfer_adopt(x, j->level + 1, i);
-	x->stats.nodes++;
-	return 0;
-}
-
-/*
- * Pass a page requested by pbft_xfer_page() to the callback. Free @j first, because the callback
- * may request another page.
- */
-static int deliver_page(struct pbft_xfer *x, struct xfer_job *j)
-{
-	u8 *data = j->buf;
-	u64 len = j->size;
-	int err;
-
-	j->buf = NULL;
-	pbft_xfer_job_free(x, j);
-	x->single = false;
-	x->stats.pages++;
-	err = x->ops->page(x->arg, x->page, data, len);
-	pbft_scratch_free(data, len);
-	return err;
-}
-
-static int receive_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
-{
-	const struct pbft_tree_node *want = &x->target.page[j->index];
-	int err = pbft_page_verify_known(x->st, j->index, want, j->buf, j->size);
-
-	if (err == -EBADMSG)
-		return 1;
-	stop_others(x, j, now);
-	if (!err && x->single)
-		return deliver_page(x, j);
-	x->stats.pages += !err;
-	if (err || pbft_store_stage_in_memory(x->st, j->index, want, &j->buf, &x->st->sum) ||
-	    pbft_store_stage_large(x->st, j->index, want, &j->buf))
-		return err;
-	err = pbft_store_stage(x->st, j->index, want, j->buf);
-	x->staged_bytes += want->size;
-	if (err || (++x->staged < XFER_STAGE_GROUP && x->staged_bytes < XFER_STAGE_BYTES))
-		return err;
-	x->staged = 0;
-	x->staged_bytes = 0;
-	return pbft_store_commit(x->st);
-}
-
-struct missing {
-	struct xfer_job *job;
-	u32 max;
-};
-
-static void mark_missing(void *arg, u64 off, u64 len)
-{
-	struct missing *m = arg;
-	u64 i;
-
-	for (i = off / m->max; i <= (off + len - 1) / m->max; i++)
-		m->job->state[i] = CHUNK_TODO;
-}
-
-/*
- * After receiving a summary of a page (its index of value digests, or its sketch: sketch.h), fill
- * in the parts of the page that we have and fetch the rest.
- */
-static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
-{
-	const struct pbft_tree_node *want = &x->target.page[j->index];
-	struct missing m = { j, xfer_chunk_max(x) };
-	const bool sketch = j->level == PBFT_TREE_SKETCH_LEVEL;
-	const u64 index_len = j->size;
-	u8 *index = j->buf;
-	u32 i;
-	int err;
-
-	if (!sketch && !pbft_page_index_ok(j->index, want, index, j->size))
-		return 1;
-	x->stats.indexes++;
-	j->buf = NULL;
-	free_buffers(x, j);
-	j->level = PBFT_TREE_PAGE_LEVEL;
-	err = job_memory(x, j);
-	if (!err) {
-		memset(j->state, CHUNK_LOCAL, j->chunks);
-		j->sketched = sketch;
-		j->sketch_peer = j->peer;
-		err = sketch ? pbft_sketch_prefill(x->st, j->index, &x->target.root.digest, index,
-						   j->buf, j->size, mark_missing, &m) :
-			       pbft_page_prefill(x->st, j->index, want, index, j->buf,
-						 mark_missing, &m);
-	}
-	pbft_scratch_free(index, index_len);
-	if (err)
-		return err == -EBADMSG ? 1 : err;
-	for (i = 0; i < j->chunks; i++)
-		if (j->state[i] == CHUNK_LOCAL)
-			x->stats.bytes_kept += chunk_len(x, j, i);
-	/*
-	 * Continue even if the peer has asked us to pause, because stopping now would discard the
-	 * page index that we have just fetched.
-	 */
-	x->pace.pause_until[j->peer] = 0;
-	/*
-	 * Fetch the rest of the page from the peer that sent its sketch (a summary that we cannot
-	 * verify), so that this peer alone is to blame if the page turns out wrong.
-	 */
-	if (sketch)
-		assign(x, j, j->peer, now);
-	else
-		pbft_xfer_job_restart(x, j, now);
-	return 0;
-}
-
-/*
- * Fetch a tree node again after it failed verification, this time without reusing local data. The
- * choice of the reused chunks may have been wrong, because it relied on a peer's unverified summary
- * of the page (sketch.h).
- */
-static void reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
-{
-	x->stats.bad++;
-	if (!j->sketched || j->sketch_peer == j->peer)
-		x->blamed |= BIT_ULL(j->peer);
-	if (j->sketched)
-		memset(j->state, CHUNK_TODO, j->chunks);
-	j->sketched = false;
-	pbft_xfer_job_restart(x, j, now);
-}
-
-/* Verify a complete node. Return 0, 1 if it does not match its parent's digest, or -errno. */
-static int receive_node(struct pbft_xfer *x, struct xfer_job *j, u64 now)
-{
-	int ret;
-
-	if (j->level < PBFT_TREE_PAGE_LEVEL)
-		return receive_interior(x, j, now);
-	x->was_hashing |= is_large(x, j);
-	if (j->level == PBFT_TREE_PAGE_LEVEL)
-		return receive_page(x, j, now);
-	ret = receive_index(x, j, now);
-	/*
-	 * The page's summary may show that we already have all of its contents, for example if the
-	 * page differs from ours only by deleted entries. The page is then complete.
-	 */
-	if (!ret && j->used && j->got == j->chunks)
-		ret = receive_page(x, j, now);
-	return ret;
 }
 
 /*
@@ -697,11 +517,11 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		       pbft_xfer_job_can_start(x, now) ?
 			       pbft_xfer_advance(x, now) : 0;
 	}
-	ret = receive_node(x, j, now);
+	ret = pbft_xfer_job_verify(x, j, now);
 	if (ret < 0)
 		return ret;
 	if (ret) {
-		reject(x, j, now);
+		pbft_xfer_job_reject(x, j, now);
 		return 0;
 	}
 	x->moved_at = now;

@@ -39,6 +39,13 @@
 #define XFER_STAGE_GROUP	64	/* commit after writing this many fetched pages */
 #define XFER_STAGE_BYTES	(16ull << 20)	/* commit after this many bytes of fetched pages */
 
+enum xfer_chunk {
+	CHUNK_TODO,
+	CHUNK_REQUESTED,
+	CHUNK_RECEIVED,
+	CHUNK_LOCAL,	/* available locally, so never requested */
+};
+
 struct xfer_job {
 	bool used;
 	u8 level;
@@ -195,6 +202,10 @@ int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now);
  * is to blame if the node is wrong.
  */
 void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now);
+void pbft_xfer_job_assign(struct pbft_xfer *x, struct xfer_job *j, u32 peer, u64 now);
+/* Let @j, which has fetched a page's summary, fetch the page. Return 0, or -ENOMEM and free @j. */
+int pbft_xfer_job_to_page(struct pbft_xfer *x, struct xfer_job *j);
+void pbft_xfer_job_stop_others(struct pbft_xfer *x, const struct xfer_job *j, u64 now);
 void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j);
 /* Return the fetch that the answer @h from @peer belongs to, or NULL. */
 struct xfer_job *pbft_xfer_job_find(struct pbft_xfer *x, u32 peer,
@@ -206,6 +217,13 @@ void pbft_xfer_job_none(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 /* Retransmit the requests for a small node before the timeout, without penalizing the peer. */
 void pbft_xfer_job_probe(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now);
+
+/*
+ * fetch_verify.c: verify and store the complete node of @j. Return 0, -errno, or 1 if it does not
+ * match its parent's digest. The caller then rejects it.
+ */
+int pbft_xfer_job_verify(struct pbft_xfer *x, struct xfer_job *j, u64 now);
+void pbft_xfer_job_reject(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 
 /*
  * Once nothing is left to fetch, verify some of the local pages that will be reused
@@ -242,6 +260,18 @@ void pbft_xfer_cache_free(struct pbft_xfer *x);
 static inline u32 xfer_chunk_max(const struct pbft_xfer *x)
 {
 	return x->mtu - sizeof(struct pbft_xfer_hdr);
+}
+
+static inline u32 chunk_len(const struct pbft_xfer *x, const struct xfer_job *j, u32 chunk)
+{
+	u32 max = xfer_chunk_max(x);
+
+	return min((u64)max, j->size - (u64)chunk * max);
+}
+
+static inline bool is_large(const struct pbft_xfer *x, const struct xfer_job *j)
+{
+	return pbft_xfer_job_page_size(x, j) > XFER_LARGE;
 }
 
 #endif /* PBFT_PBFTD_TRANSFER_FETCH_PRIV_H */
