@@ -50,7 +50,7 @@ log_settings='Window=32 CheckpointInterval=16 BatchBytes=65536'
 start_cluster()
 {
 	# shellcheck disable=SC2086 # one word for each setting
-	new_cluster ReadOnly=yes InlineMax=16384 StateFormat=2 $log_settings
+	new_cluster InlineMax=16384 $log_settings
 	for replica in 0 1 2 3; do start_replica $replica --genesis "$@"; done
 	all_ready
 	grep -h SEED log.0 | sed 's/^/# /'

@@ -8,7 +8,7 @@ USER_TEST=$(cd "${0%/*}/../.." && pwd) || exit 1
 # shellcheck source=selftests/etcd/lib.sh
 . "$USER_TEST/selftests/etcd/lib.sh"
 
-new_cluster ReadOnly=yes InlineMax=16384
+new_cluster InlineMax=16384
 for i in 0 1 2 3; do start $i --genesis --service mvcc; done
 all_ready
 start_gateway "$@"

@@ -47,9 +47,23 @@ gone()
 	case " $pids " in *" $1 "*) ;; *) return 1 ;; esac
 }
 
-# new_cluster [KEY=VALUE...]: create cluster.conf with these settings, and keys/ for four replicas
-# and the clients 100 to 103
+# What pbftctl init sets, unlike genconf. tools/init-settings.sh checks that this is complete.
+init_settings='ReadOnly=yes StateFormat=2 Encrypt=yes Mac=hmac(sha256)'
+
+# new_cluster [KEY=VALUE...]: create cluster.conf, and keys/ for four replicas and the clients 100
+# to 103. The cluster has these settings, and otherwise those of pbftctl init. Unlike the one of
+# libjoined.sh, it has no administrators.
 new_cluster()
+{
+	[ $# -gt 0 ] || set -- Window=16 CheckpointInterval=8
+	for s in $init_settings; do
+		case " $*" in *" ${s%=*}="*) ;; *) set -- "$@" "$s" ;; esac
+	done
+	old_cluster "$@"
+}
+
+# old_cluster [KEY=VALUE...]: the same with the defaults of genconf, which the first release has too
+old_cluster()
 {
 	[ $# -gt 0 ] || set -- Window=16 CheckpointInterval=8
 	settings=''

@@ -45,7 +45,7 @@ works()
 check "the example in the documentation is right" \
 	python3 -B "$USER_TEST/selftests/user/clients/wire_example.py" \
 	"$USER_TEST/Documentation/internals/wire-format.rst"
-new_cluster
+old_cluster
 start_all
 works
 kill -9 "$(echo "$pids" | awk '{ print $1 }')"
@@ -58,7 +58,7 @@ for pid in $pids; do kill "$pid" 2>/dev/null; done
 for pid in $pids; do within 60 gone "$pid" || bail "a replica does not end"; done
 pids='' port=$((port + 4))
 rm -rf keys db.*
-new_cluster "Mac=hmac(sha256)" ReadOnly=yes Window=16 CheckpointInterval=8
+new_cluster Window=16 CheckpointInterval=8 Encrypt=no	# the client has no cipher
 start_all --tentative --generation 3
 works
 done_testing

@@ -8,7 +8,7 @@ skip_without python3
 export PYTHONPATH="$USER_TEST/userspace/python" LD_LIBRARY_PATH="$bin/../lib"
 export PYTHONDONTWRITEBYTECODE=1 PBFT_CLUSTER=cluster.conf PBFT_KEY=keys/client-101.key
 
-new_cluster Window=16 CheckpointInterval=8 ReadOnly=yes OpenClients=yes
+new_cluster Window=16 CheckpointInterval=8 OpenClients=yes
 start_all
 for scenario in siblings library_siblings daemonize child_closes outstanding busy_thread \
 	asyncio_siblings asyncio_child_closes open_client; do

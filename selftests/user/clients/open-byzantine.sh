@@ -48,7 +48,8 @@ refilled_twice()
 }
 
 seconds=300
-new_cluster Window=16 CheckpointInterval=8 OpenClients=yes
+# open-byzantine asks for its challenges in plain text.
+new_cluster Window=16 CheckpointInterval=8 OpenClients=yes Encrypt=no
 boot_slow 0 1 2
 for _ in $(seq 16); do quiet kv 100 call x; done
 within 300 at_least 0 last_exec 16 || bail "replica 0 does not follow"

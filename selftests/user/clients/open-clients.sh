@@ -115,7 +115,6 @@ cp -r "$USER_TEST/userspace/python/pbft" .
 cc -shared -fPIC -I "$USER_TEST/userspace/include" -o whoami.so whoami.c || bail "no service"
 anew
 # With ReadOnly a client needs three equal results, so all three replicas below must agree.
-sed -i 's/^ReadOnly.*//; s/^OpenClients.*/&\nReadOnly = yes/' cluster.conf
 for m in 0 1; do boot $m --genesis --tentative --service ./whoami.so --record record.$m; done
 boot 2 --genesis --tentative --service exec:./whoami.py
 check "services in C and Python see an open client's public key" \

@@ -32,7 +32,7 @@ new()
 {
 	stop_all
 	rm -rf db.? j.? keys status.?
-	new_cluster ReadOnly=yes Window=16 CheckpointInterval=8
+	new_cluster
 }
 
 run()
@@ -102,7 +102,7 @@ if ! build_first_release; then
 fi
 stop_all
 rm -rf db.? j.? keys status.?
-new_cluster Window=16 CheckpointInterval=8
+old_cluster
 for n in 0 1 2; do run $n --genesis; done
 today=$bin bin=$old
 run 3 --genesis

@@ -44,7 +44,7 @@ fill()
 }
 
 seconds=120
-new_cluster Window=32 CheckpointInterval=8 ReadOnly=yes
+new_cluster Window=32 CheckpointInterval=8
 run_all --genesis
 check "another client reads what was put with --logged" seen
 check "a replica sends LOGGED replies" within 120 logged_sent

@@ -271,7 +271,7 @@ run()
 	[ "$(wc -l <out)" -eq $# ] || ok 1 "all Python cases ran: $*"
 }
 
-new_cluster ReadOnly=yes Window=16 CheckpointInterval=8
+new_cluster
 public=$("$bin/pbftctl" pubkey keys/client-101.key)
 sed "s|$public|$(cat keys/client-101.key)|" cluster.conf >shown.conf
 start_all

@@ -31,7 +31,7 @@ step()
 	echo >&3 && within 120 grep -qx $steps application.out
 }
 
-new_cluster Window=16 CheckpointInterval=8 ReadOnly=yes
+new_cluster
 found
 for m in 0 1 2 3; do boot $m --genesis; done
 members >/dev/null || bail "the members are not in the log"

@@ -36,7 +36,7 @@ sed "s/127.0.0.1:$((port + 3))\$/127.0.0.2:$((port + 3))/" other.conf >moved.con
 conf=moved.conf start 3 --genesis
 moved=$pid
 
-with Mac 'hmac(sha256)'
+with Mac siphash128
 check "a client with another Mac is logged" within 60 is_refused 101 Mac
 with Epoch 2
 check "a client with another Epoch is logged" within 60 is_refused 102 Epoch

@@ -47,8 +47,8 @@ mismatch "another checkpoint interval" 'replica 3 has CheckpointInterval = 4, th
 	'has CheckpointInterval = 8, this one 4'
 with Window 32
 mismatch "another window" 'replica 3 has Window = 32, this one 16' 'has Window = 16, this one 32'
-with ReadOnly yes
-mismatch "another ReadOnly" 'replica 3 has ReadOnly = 1, this one 0' 'ReadOnly = 0'
+with ReadOnly no
+mismatch "another ReadOnly" 'replica 3 has ReadOnly = 0, this one 1' 'ReadOnly = 1'
 with Mtu 1200
 mismatch "another Mtu" 'replica 3 has Mtu = 1200' 'has Mtu = .*, this one 1200'
 "$bin/pbftctl" genkey new.key
@@ -74,8 +74,6 @@ mismatch "another weight" "replica 3 has a different membership: a replica's Wei
 with Epoch 7
 mismatch "another epoch" 'replica 3 is rejected: it has Epoch = 7, this one 1' \
 	'Epoch = 1, this one 7'
-with Mac 'hmac(sha256)'
-mismatch "another MAC" 'replica 3 is rejected: it has Mac = hmac(sha256)' 'this one hmac(sha256)'
 with Id 77
 mismatch "another cluster" 'replica 3 is rejected: it has a different cluster Id' \
 	'different cluster Id'
@@ -84,4 +82,12 @@ rm -rf db.3
 start 3
 check "a peer is synced once replica 3 has the same cluster file" \
 	"$bin/pbftctl" wait ./db.0 --synced --timeout 120
+
+# Without encryption, another Mac makes all of a replica's messages fail authentication.
+stop_all
+rm -rf db.* keys
+new_cluster Window=16 CheckpointInterval=8 Encrypt=no
+for i in 0 1 2; do start $i --genesis; done
+with Mac siphash128
+mismatch "another MAC" 'replica 3 is rejected: it has Mac = siphash128' 'this one siphash128'
 done_testing

@@ -57,7 +57,7 @@ rolling_restart()
 		}' history
 }
 
-new ReadOnly=yes
+new
 check "step-down on a backup changes nothing and names the primary" \
 	prints 'replica 0 is already the primary' step-down ./db.2
 check "a rolling restart delays no client by a tenth of Timeout" rolling_restart

@@ -22,7 +22,7 @@ count()
 }
 
 seconds=300
-new_cluster Window=64 CheckpointInterval=16 ReadOnly=yes Timeout=500ms Heartbeat=200ms
+new_cluster Window=64 CheckpointInterval=16 Timeout=500ms Heartbeat=200ms Mac=siphash128
 found
 cp cluster.conf first.conf
 cp cluster.conf counter.conf

@@ -12,8 +12,7 @@
 unshare -rn true 2>/dev/null || skip_all 'there is no network namespace to capture in'
 
 journal_size=16M
-new_cluster Window=16 CheckpointInterval=8 Timeout=500ms ReadOnly=yes OpenClients=yes \
-	'Mac=hmac(sha256)'
+new_cluster Window=16 CheckpointInterval=8 Timeout=500ms OpenClients=yes Encrypt=no
 found
 for m in 0 1 2 3; do boot $m --genesis; done
 members >out
@@ -103,7 +102,7 @@ check "a client with the cluster file from before encryption follows the change"
 stop_all
 
 rm -r db.* keys
-new_cluster Window=16 CheckpointInterval=8 Encrypt=yes
+new_cluster
 sed '/^Encrypt/d' cluster.conf >wrong.conf
 for m in 0 1 2; do start $m --genesis; done
 conf=wrong.conf start 3 --genesis

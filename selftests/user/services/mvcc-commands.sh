@@ -57,7 +57,7 @@ absent()
 	[ $? -eq 1 ]
 }
 
-new_cluster ReadOnly=yes Window=32 CheckpointInterval=16
+new_cluster Window=32 CheckpointInterval=16
 for i in 0 1 2; do
 	start $i --genesis --service mvcc
 	[ "$i" -ne 0 ] || primary=$pid

@@ -11,7 +11,7 @@ export PYTHONPATH="$USER_TEST/userspace/python" LD_LIBRARY_PATH="$bin/../lib"
 export PYTHONDONTWRITEBYTECODE=1 PBFT_CLUSTER=cluster.conf PBFT_KEY=keys/client-102.key
 examples=$USER_TEST/userspace/python/examples
 
-new_cluster ReadOnly=yes Window=32 CheckpointInterval=16
+new_cluster Window=32 CheckpointInterval=16
 start_all --service mvcc
 python3 "$USER_TEST/selftests/user/services/mvcc_python.py" >cases
 ok $? "mvcc_python.py runs all its cases"

@@ -8,7 +8,7 @@
 ctl() { "$bin/pbftctl" "$@" >out 2>err || bail "$(cat err)"; }
 absent() { kv 100 get "$1" >/dev/null 2>&1; [ $? -eq 1 ]; }
 
-new_cluster ReadOnly=yes Window=32 CheckpointInterval=16
+new_cluster Window=32 CheckpointInterval=16
 start_all --service mvcc
 head -c 300000 /dev/urandom >large
 {

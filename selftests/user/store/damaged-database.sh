@@ -27,7 +27,8 @@ repaired()
 	kv 101 put other again && stored "$(cat expected)" && stored colour
 }
 
-new_cluster
+# Only an ordered read enters the replicated state, and so makes the checkpoints differ.
+new_cluster Window=16 CheckpointInterval=8 ReadOnly=no
 start_all --genesis
 replica3=$pid
 wrong=0

@@ -22,7 +22,7 @@ next_epoch()
 
 # Make heartbeats rare, so that a checkpoint is reached in time only if pbftctl snapshot requests
 # it.
-new_cluster Window=32 CheckpointInterval=16 Heartbeat=5min ReadOnly=yes
+new_cluster Window=32 CheckpointInterval=16 Heartbeat=5min
 for i in 0 1 2; do start $i --genesis; done
 start 3 --genesis --sync always
 all_ready
@@ -110,7 +110,7 @@ stop_all
 check "a stopped replica is saved" snap save ./db.0 second
 records db.0 >before
 cp -r db.0 damaged
-sed -i 's/changed/chanGed/g' damaged/data.mdb
+sed -i 's/0000000000100/0000000000999/g' damaged/data.mdb
 check "a damaged database is not saved" refuses 'database is damaged' save ./damaged third
 
 next_epoch 2
@@ -136,4 +136,16 @@ unanswered() { ! seconds=1 kv 100 get key8 2>/dev/null; }
 check "a cluster split evenly between two snapshots answers nothing" unanswered
 check "a replica of the split cluster logs that the snapshots differ" \
 	logs 0 'replica [23] was restored from a different snapshot'
+
+# State format 1 stores a digest of each value, so it also detects damage to one that was written
+# after the last checkpoint.
+stop_all
+rm -rf db.* keys damaged
+old_cluster Heartbeat=5min
+start_all
+kv 100 put key8 changed && caught_up
+stop_all
+sed -i 's/changed/chanGed/g' db.0/data.mdb
+check "format 1: a database with a damaged new value is not saved" \
+	refuses 'database is damaged' save ./db.0 fourth
 done_testing

@@ -29,11 +29,11 @@ anew()
 {
 	stop_all
 	rm -rf db.* journal.* conf.* keys
-	new_cluster Window=16 CheckpointInterval=8 "$@"
+	new_cluster
 }
 
 # ---- edited or missing files, packet loss, and forged results
-anew ReadOnly=yes
+anew
 for m in 0 1 2 3; do boot $m --genesis; done
 kv 100 put key genuine || bail "the cluster does not answer"
 check "doctor with a client key finds nothing wrong in a healthy cluster" \
