@@ -33,6 +33,7 @@ CPUS = os.cpu_count() or 1
 SHOWN = 25              # when a test fails, print this many lines from the end of its log
 GRACE = 20              # seconds between SIGTERM and SIGKILL for a test that has timed out
 STATIC = "scripts/static.sh"
+MUTANTS = "selftests/mutants/run.py"
 CHEAP_STATIC = "kerneldoc", "lua", "layers", "netlink", "mutants"
 LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "python"
 # `check.py quick` omits these tests because they use much processor time.
@@ -133,8 +134,8 @@ def cpu_tests() -> dict[str, list[Test]]:
         "coverage": [once("coverage", "selftests/coverage/check.sh", nice=0)],
         "fuzz": [make("fuzz", f"FUZZ_TIME={seconds}")],
         "sim": sim(),
-        "scenarios-prove": [once("scenarios-prove", "selftests/scenarios/prove.sh")],
-        "mvcc-mutants": [Test("mvcc-mutants", ["selftests/mvcc/mutants.py"])],
+        "scenarios-prove": [once("scenarios-prove", MUTANTS, "--prove", "scenarios")],
+        "mvcc-mutants": [Test("mvcc-mutants", [MUTANTS, "--prove", "mvcc"])],
         "prove": [once("prove", "selftests/fuzz/prove.sh", "-q")],
         "model": [once("model", "selftests/model/run.sh")],
         "etcd": [Test("etcd", ["selftests/etcd/run.sh"], nice=0)],

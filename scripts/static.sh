@@ -95,8 +95,7 @@ old_python='scripts/(blackouts|demo)
 scripts/vm/(vm|vmlib/.*)
 selftests/bench/(insn|run|benchlib/.*).py
 selftests/(coverage|mutants)/run.py
-selftests/mutants/bugs.py
-selftests/scenarios/mutate.py'
+selftests/mutants/bugs.py'
 
 # List the files that a check examines.
 files_of()
@@ -250,8 +249,6 @@ mutants()
 {
 	python3 selftests/mutants/bugs.py >"$out/mutants.log" 2>&1
 	result $? 'mutants: every one can be planted' "$out/mutants.log"
-	python3 selftests/mvcc/mutants.py --apply >"$out/mutants-mvcc.log" 2>&1
-	result $? 'mutants: and so can those of the service mvcc' "$out/mutants-mvcc.log"
 }
 
 layers()

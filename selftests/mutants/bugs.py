@@ -10,25 +10,27 @@ import re
 import sys
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-LISTS = "list.txt", "scenarios.txt", "members.txt", "modes.txt"
+LISTS = "list.txt", "scenarios.txt", "members.txt", "modes.txt", "mvcc.txt"
 
 
 def bugs(*lists):
-    """Yield name, file, [(old text, new text)], sizes of cluster that can show it."""
+    """Yield name, file, [(old text, new text)], the sizes of cluster or test that show it."""
     for path in lists or LISTS:
         with open(os.path.join(TOP, "selftests/mutants", path), encoding="utf-8") as f:
             text = f.read()
         for part in re.split(r"^== ", text, flags=re.M)[1:]:
             head, body = part.split("\n", 1)
             name, source, *rest = head.split()
-            sizes = [int(n) for n in rest[0][2:].split(",")] if rest else None
+            shown = rest[0] if rest else None
+            if shown and shown.startswith("n="):
+                shown = [int(n) for n in shown[2:].split(",")]
             hunks = re.findall(r"^<<<<\n(.*?)^====\n(.*?)^>>>>$", body, flags=re.M | re.S)
-            yield name, source, [(old[:-1], new[:-1]) for old, new in hunks], sizes
+            yield name, source, [(old[:-1], new[:-1]) for old, new in hunks], shown
 
 
 def path_of(source):
-    """A name outside of selftests is that of a file of the core."""
-    return source if source.startswith("selftests/") else "kmod/core/" + source
+    """A name outside of selftests and userspace is that of a file of the core."""
+    return source if source.startswith(("selftests/", "userspace/")) else "kmod/core/" + source
 
 
 def plant(source, hunks):

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0
 MUTANT_SEEDS ?= 20000
 
-.PHONY: mutants
+.PHONY: mutants scenarios-prove
 mutants:
-	selftests/mutants/run.py --seeds $(MUTANT_SEEDS)
+	B=$(B) selftests/mutants/run.py --seeds $(MUTANT_SEEDS)
+
+scenarios-prove:
+	B=$(B) selftests/mutants/run.py --prove scenarios

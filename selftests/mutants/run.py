@@ -9,12 +9,18 @@ runs seeds until one violates an invariant; the scenarios and the unit tests of 
 run too. A mutant that survives all seeds and all of those is a hole, to be closed there.
 
 usage: run.py [--seeds N] [--jobs N] [--only NAME,...] [--replicas N,...]
+       run.py --prove scenarios|mvcc [--jobs N] [--only NAME,...]
 
 Prints a table; the last line is `mutants: C caught, S survived`. What does not build is
 neither, and fails the run. So does a test that fails without any mutant.
+
+--prove prints TAP, and checks that particular tests notice particular mutants: each scenario those
+of its line "# breaks with: NAME...", or each mutant of mvcc.txt by the unit test that it names.
+-i prints the inputs of `--prove scenarios` for scripts/once.py.
 """
 import argparse
 import concurrent.futures
+import glob
 import os
 import re
 import shlex
@@ -22,7 +28,7 @@ import shutil
 import subprocess
 import sys
 
-from bugs import TOP, bugs, plant
+from bugs import TOP, bugs, path_of, plant
 
 os.chdir(TOP)
 # as make has it: objects are known by their path
@@ -39,10 +45,9 @@ TESTS = tuple(subprocess.check_output(("make", "-s", "core-units"), cwd=TOP,
 class Build:
     """How make builds the programs, so that one of them can be built with another core."""
 
-    def __init__(self):
+    def __init__(self, names):
         self.link = {}
         self.compile = {}
-        names = ["pbft-sim"] + list(TESTS)
         made = subprocess.run(["make", "-s", "-C", TOP, "B=" + B] +
                               [os.path.join(B, "bin", n) for n in names],
                               capture_output=True, text=True, timeout=LIMIT, check=False)
@@ -64,13 +69,13 @@ class Build:
 
     def objects(self, where, name):
         """Compile what the changed file goes into. Return a reason why not, or None."""
-        sources = ["kmod/core/" + name]
+        sources = [name]
         if name.endswith(".h"):
             sources = [s for s in self.compile
                        if s.startswith(("kmod/core/", "selftests/"))]
         for source in sources:
             words = list(self.compile[source])
-            if source.startswith("kmod/core/"):
+            if os.path.exists(os.path.join(where, source)):
                 words[-1] = os.path.join(where, source)
             words[words.index("-o") + 1] = os.path.join(where, source[:-2] + ".o")
             os.makedirs(os.path.dirname(os.path.join(where, source)), exist_ok=True)
@@ -79,25 +84,30 @@ class Build:
             words = [w for w in words if w not in ("-Werror", "-MMD", "-MP")]
             # the copies come before the originals
             words[1:1] = ["-I" + os.path.join(where, "kmod/core"),
-                          "-I" + os.path.join(where, "kmod"), "-Ikmod/core"]
+                          "-I" + os.path.join(where, "kmod"), "-Ikmod/core",
+                          "-iquote", os.path.dirname(source)]
             made = self.run(words)
             if made.returncode:
                 return "does not build: " + made.stderr.strip().split("\n")[-1]
         return None
 
+    def mutated(self, where, word):
+        """Return what a link command takes in place of this word: the mutant's object or archive."""
+        mine = os.path.join(where, os.path.relpath(word, os.path.join(B, "obj")))
+        if word.endswith(".o") and os.path.exists(mine):
+            return mine
+        if not word.endswith(".a"):
+            return word
+        archive = os.path.join(where, os.path.basename(word))
+        if not os.path.exists(archive):
+            with open(word + ".list", encoding="utf-8") as f:
+                self.run(["ar", "qcsT", archive] + [self.mutated(where, m) for m in f.read().split()])
+        return archive
+
     def program(self, where, name):
-        """Return its path; "" if nothing of the change is in it; None: it does not link."""
-        words = list(self.link[name])
-        changed = False
+        """Return its path; None: it does not link."""
+        words = [self.mutated(where, w) for w in self.link[name]]
         words[words.index("-o") + 1] = os.path.join(where, name)
-        obj = os.path.join(B, "obj") + "/"
-        for i, w in enumerate(words):
-            mine = os.path.join(where, w[len(obj):]) if w.startswith(obj) else ""
-            if mine and os.path.exists(mine):
-                words[i] = mine
-                changed = True
-        if not changed:
-            return ""
         made = self.run(words)
         return None if made.returncode else os.path.join(where, name)
 
@@ -125,25 +135,27 @@ def tests(where, programs):
     return failed
 
 
-def make_mutant(build, where, path, hunks):
+def make_mutant(build, where, path, hunks, names):
     """The programs with this bug; None and a reason if it cannot be made."""
     shutil.rmtree(where, ignore_errors=True)
-    core = os.path.join(where, "kmod/core")
-    shutil.copytree(os.path.join(TOP, "kmod/core"), core)
     text, why = plant(path, hunks)
     if why:
         return None, why
-    with open(os.path.join(core, path), "w", encoding="utf-8") as f:
+    path = path_of(path)
+    if path.endswith(".h"):
+        shutil.copytree(os.path.join(TOP, "kmod/core"), os.path.join(where, "kmod/core"))
+    os.makedirs(os.path.dirname(os.path.join(where, path)), exist_ok=True)
+    with open(os.path.join(where, path), "w", encoding="utf-8") as f:
         f.write(text)
     why = build.objects(where, path)
     if why:
         return None, why
     programs = {}
-    for name in ("pbft-sim",) + TESTS:
+    for name in names:
         programs[name] = build.program(where, name)
         if programs[name] is None:
             return None, name + " does not link"
-    return {n: p for n, p in programs.items() if p}, None
+    return programs, None
 
 
 def seeds(sim, sizes, args, most):
@@ -179,7 +191,7 @@ def hunt(job):
     (name, path, hunks, sizes), args, build = job
     where = os.path.join(B, "mutants", name)
     try:
-        programs, why = make_mutant(build, where, path, hunks)
+        programs, why = make_mutant(build, where, path, hunks, ("pbft-sim",) + TESTS)
         if not programs:
             return name, "BROKEN", [why]
         sim = programs.pop("pbft-sim")
@@ -195,6 +207,67 @@ def hunt(job):
         shutil.rmtree(where, ignore_errors=True)
 
 
+def claims(kind):
+    """Yield the name of a mutant, and the program and arguments that must notice it."""
+    if kind == "mvcc":
+        yield from ((name, (test,)) for name, _, _, test in bugs("mvcc.txt"))
+        return
+    for scenario in sorted(glob.glob("selftests/scenarios/*.txt")):
+        with open(scenario, encoding="utf-8") as f:
+            names = " ".join(re.findall(r"^# breaks with: (.*)", f.read(), flags=re.M)).split()
+        yield from ((name, ("pbft-scenario", scenario)) for name in names)
+
+
+def outcome_of(words):
+    """Return the exit status of a test, or None if it does not end, and its output."""
+    try:
+        r = subprocess.run(words, capture_output=True, text=True, errors="replace", timeout=120,
+                           check=False)
+    except subprocess.TimeoutExpired:
+        return None, ""
+    return r.returncode, r.stdout
+
+
+def unnoticed(build, where, bug, test):
+    """Return why the test does not count as noticing this bug, or None."""
+    try:
+        programs, why = make_mutant(build, where, bug[1], bug[2], test[:1])
+        if why:
+            return why
+        status, out = outcome_of([programs[test[0]], *test[1:]])
+        # A scenario must show a different transcript; a crash would not prove its rule.
+        if test[0] == "pbft-scenario" and (status != 1 or "\n# happened:" not in out):
+            return "it ends with status %s, but shows no other transcript" % status
+        return "it passes" if status == 0 else None
+    finally:
+        shutil.rmtree(where, ignore_errors=True)
+
+
+def prove(args):
+    known = {bug[0]: bug for bug in bugs()}
+    chosen = [c for c in claims(args.prove) if not args.only or c[0] in args.only.split(",")]
+    build = Build(sorted({test[0] for _, test in chosen}))
+    for test in sorted({test for _, test in chosen}):
+        if outcome_of([os.path.join(B, "bin", test[0]), *test[1:]])[0] != 0:
+            sys.exit("Bail out! %s fails without a mutant" % " ".join(test))
+
+    def one(number):
+        name, test = chosen[number]
+        if name not in known:
+            return "there is no such mutant"
+        return unnoticed(build, os.path.join(B, "mutants", args.prove + str(number)), known[name], test)
+
+    failed = False
+    with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
+        for number, why in enumerate(pool.map(one, range(len(chosen)))):
+            name, test = chosen[number]
+            failed = failed or bool(why)
+            print("%sok %d - %s breaks with %s%s" % ("not " if why else "", number + 1, test[-1], name,
+                                                     ": " + why if why else ""), flush=True)
+    print("1..%d" % len(chosen))
+    return 1 if failed or not chosen else 0
+
+
 def main():
     p = argparse.ArgumentParser()
     p.add_argument("--seeds", type=int, default=20000)
@@ -202,10 +275,17 @@ def main():
     p.add_argument("--jobs", type=int, default=os.cpu_count())
     p.add_argument("--only", default="")
     p.add_argument("--replicas", default="4,7")
+    p.add_argument("--prove", choices=("scenarios", "mvcc"))
+    p.add_argument("-i", action="store_true")
     args = p.parse_args()
+    if args.i:
+        return subprocess.call("find Makefile kmod/core kmod/shared selftests/sim selftests/scenarios "
+                               "selftests/mutants userspace/include uapi ! -name *.pyc".split())
+    if args.prove:
+        return prove(args)
     args.replicas = [int(n) for n in args.replicas.split(",")]
     chosen = [m for m in bugs("list.txt") if not args.only or m[0] in args.only.split(",")]
-    build = Build()
+    build = Build(("pbft-sim",) + TESTS)
     failed = tests(TOP, {n: os.path.join(B, "bin", n) for n in TESTS})
     if failed:
         sys.exit("mutants: these fail without any: " + " ".join(failed))
