@@ -44,7 +44,7 @@ torture="$build python3 iproute2 util-linux mount git"
 arm64='gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-system-arm mmdebstrap'
 docs='python3-sphinx python3-myst-parser'
 bench='valgrind gnuplot-nox python3'
-peers='etcd-server nghttp2-client'
+peers='etcd-server nghttp2-client busybox-static'
 etcd='etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3 patroni python3-etcd
 	postgresql openssl curl'
 profile='linux-perf'

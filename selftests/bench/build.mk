@@ -11,9 +11,6 @@ bench-spin-src = $(bench)/spin.c $(bench)/result.c userspace/tools/bench/hist.c
 bench-checkpoint-src = $(bench)/checkpoint.c
 bench-fill-src = $(bench)/fill.c
 
-progs += bench-digest
-bench-digest-src = $(bench)/digest.c
-
 # Measure how the cost of a put depends on the number of keys. ARGS holds options for keys.py.
 .PHONY: bench-keys
 bench-keys: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench bench-fill)

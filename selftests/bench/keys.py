@@ -7,22 +7,18 @@ clients overwrite random keys. The clusters take turns, so that a disturbance af
 Ten million keys need 13 GB of memory.
 """
 import argparse
-import contextlib
-import json
 import os
 import shutil
-import socket
 import statistics
-import subprocess
 import sys
-import tempfile
-import time
+from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-BUILD = Path(__file__).resolve().parents[2] / os.environ.get("B", "build")
+from local import BUILD, MEMORY, Failed, Replicas, Result, run
+
 REPLICAS = 4
-CLIENTS = "100-163"
+CLIENTS = 64
 BYTES_PER_KEY = 200
 # Memory that a replica needs without any keys, mostly its journal.
 BYTES_PER_REPLICA = 300 << 20
@@ -37,64 +33,24 @@ class Sample(NamedTuple):
     per_second: float
 
 
-def run(program: str, *arguments: object) -> str:
-    done = subprocess.run([BUILD / "bin" / program, *map(str, arguments)], capture_output=True,
-                          text=True, check=False)
-    if done.returncode:
-        sys.exit(f"{program} has failed: {done.stderr.strip()}")
-    return done.stdout
-
-
-def free_ports() -> list[int]:
-    with contextlib.ExitStack() as held:
-        sockets = [held.enter_context(socket.socket(type=socket.SOCK_DGRAM))
-                   for _ in range(REPLICAS)]
-        for each in sockets:
-            each.bind(("127.0.0.1", 0))
-        ports = [each.getsockname()[1] for each in sockets]
-    return ports
-
-
 def cpu_seconds(pid: int) -> float:
     """Return the processor time of all threads of a process, including those that have ended."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-class Cluster:
-    def __init__(self, cleanup: contextlib.ExitStack, memory: Path, keys: int,
-                 state_format: int) -> None:
+class Cluster(Replicas):
+    def __init__(self, stack: ExitStack, memory: Path, keys: int, state_format: int) -> None:
+        super().__init__(stack, memory, ["Timeout=10s", "Heartbeat=600s"], REPLICAS)
         self.keys = keys
-        self.dir = Path(cleanup.enter_context(tempfile.TemporaryDirectory(dir=memory)))
-        self.conf = self.dir / "cluster.conf"
-        endpoints = ",".join(f"{i}=127.0.0.1:{port}" for i, port in enumerate(free_ports()))
-        run("pbftctl", "genconf", "--replica", endpoints, "--clients", CLIENTS, "--keys", self.dir,
-            "--set", "Timeout=10s", "--set", "Heartbeat=600s", "-o", self.conf)
         cluster_id = self.conf.read_text().partition("Id = ")[2].split()[0]
-        run("bench-fill", self.dir / "db-0", cluster_id, state_format, keys)
+        run([BUILD / "bin/bench-fill", self.dir / "db-0", cluster_id, state_format, keys])
         for i in range(1, REPLICAS):
             shutil.copytree(self.dir / "db-0", self.dir / f"db-{i}")
-        self.daemons = [self._start(cleanup, i) for i in range(REPLICAS)]
-        deadline = time.monotonic() + 120
-        for i, daemon in enumerate(self.daemons):
-            while "ready" not in (log := (self.dir / f"log-{i}").read_text()):
-                if daemon.poll() is not None or time.monotonic() > deadline:
-                    sys.exit(f"replica {i} has not started: {log}")
-                time.sleep(0.05)
+        self.start()
 
-    def _start(self, cleanup: contextlib.ExitStack, i: int) -> "subprocess.Popen[bytes]":
-        with (self.dir / f"log-{i}").open("w") as log:
-            daemon = subprocess.Popen(
-                [BUILD / "bin/pbftd", "--userspace", "--genesis", "-c", self.conf,
-                 "-k", self.dir / f"replica-{i}.key", "--db", self.dir / f"db-{i}",
-                 "--journal", self.dir / f"journal-{i}"], stdout=log, stderr=log)
-        cleanup.callback(daemon.wait)
-        cleanup.callback(daemon.kill)
-        return daemon
-
-    def _load(self, *options: object) -> str:
-        return run("pbft-bench", "-c", self.conf, "--keys", self.dir, "--clients", CLIENTS,
-                   "-w", "put", "--key-space", self.keys, "--warmup", 0, "--json", "-", *options)
+    def _load(self, *options: object) -> Result:
+        return self.bench("put", CLIENTS, "--key-space", self.keys, "--warmup", 0, *options)
 
     def warm_up(self) -> None:
         """Run puts until the daemons have mapped their databases and the files have stopped
@@ -103,9 +59,9 @@ class Cluster:
         self._load("--ops", 30000 + self.keys // 100)
 
     def measure(self, seconds: float) -> Sample:
-        backups = [daemon.pid for daemon in self.daemons[1:]]
+        backups = [daemon.pid for daemon in self.processes.values()][1:]
         before = sum(map(cpu_seconds, backups))
-        result = json.loads(self._load("--seconds", seconds))
+        result = self._load("--seconds", seconds)
         used = (sum(map(cpu_seconds, backups)) - before) / len(backups)
         return Sample(1e6 * used / result["operations"], result["latency_ns"]["p99"] / 1e6,
                       result["throughput"])
@@ -137,12 +93,12 @@ def main() -> None:
     parser.add_argument("--format", type=int, choices=(1, 2), default=2, help="the state format")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=4, help="of one round for one size")
-    parser.add_argument("--memory", type=Path, default=Path("/dev/shm"), metavar="DIR")
+    parser.add_argument("--memory", type=Path, default=MEMORY, metavar="DIR")
     options = parser.parse_args()
     needed = REPLICAS * sum(BYTES_PER_KEY * keys + BYTES_PER_REPLICA for keys in options.keys)
     if shutil.disk_usage(options.memory).free < needed:
         sys.exit(f"{options.memory} needs {needed >> 20} MiB of free space: see --keys, --memory")
-    with contextlib.ExitStack() as cleanup:
+    with ExitStack() as cleanup:
         clusters = [Cluster(cleanup, options.memory, keys, options.format) for keys in options.keys]
         for cluster in clusters:
             cluster.warm_up()
@@ -155,4 +111,7 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except Failed as failure:
+        sys.exit(str(failure))

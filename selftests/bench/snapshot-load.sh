@@ -24,9 +24,8 @@ keep_saving()
 	done
 }
 
-"$bin/pbftctl" genconf --keys keys --clients 100-163 --set ReadOnly=yes --set StateFormat=2 \
-	--replica "$(for i in 0 1 2 3; do echo "$i=127.0.0.1:$((port + i))"; done | paste -sd ,)" \
-	>cluster.conf || exit 1
+client_ids=100-163
+old_cluster ReadOnly=yes StateFormat=2
 "$bin/bench-fill" db.0 "$(sed -n 's/^Id = //p' cluster.conf | head -n 1)" 2 "$KEYS" || exit 1
 for i in 1 2 3; do cp -r db.0 db.$i; done
 start_all

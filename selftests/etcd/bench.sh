@@ -52,10 +52,10 @@ row()
 		'BEGIN { printf "%-34s %10s %10s %6.2f  %s\n", name, a, b, a / b, target }'
 }
 
-skip_without go etcd etcdctl h2load
+skip_without go etcd busybox h2load
 build_generator
 
-first_daemon=pbftd journal_size=256M log_settings=
+first_daemon=pbftd journal_size=256M log_settings='Mac=siphash128 Encrypt=no'
 start_cluster
 start_gateway
 start_members

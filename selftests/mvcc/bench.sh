@@ -86,10 +86,9 @@ report()
 }
 
 [ "$system" != etcd ] || use_etcd
-"$bin/pbftctl" genconf --keys keys --clients 100-299 --set ReadOnly=yes --set InlineMax=16384 \
-	--replica "$(for i in 0 1 2 3; do echo "$i=127.0.0.1:$((port + i))"; done | paste -sd ,)" \
-	--set StateFormat=2 --set "Timeout=$([ "$system" = kernel ] && echo 10s || echo 1s)" \
-	>cluster.conf || exit 1
+client_ids=100-299
+old_cluster ReadOnly=yes StateFormat=2 InlineMax=16384 \
+	"Timeout=$([ "$system" = kernel ] && echo 10s || echo 1s)"
 
 for _ in $(seq "$ROUNDS"); do
 	if [ "$system" != etcd ]; then

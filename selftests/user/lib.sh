@@ -50,9 +50,9 @@ gone()
 # What pbftctl init sets, unlike genconf. tools/init-settings.sh checks that this is complete.
 init_settings='ReadOnly=yes StateFormat=2 Encrypt=yes Mac=hmac(sha256)'
 
-# new_cluster [KEY=VALUE...]: create cluster.conf, and keys/ for four replicas and the clients 100
-# to 103. The cluster has these settings, and otherwise those of pbftctl init. Unlike the one of
-# libjoined.sh, it has no administrators.
+# new_cluster [KEY=VALUE...]: create cluster.conf, and keys/ for four replicas and the clients
+# $client_ids, by default 100 to 103. The cluster has these settings, and otherwise those of pbftctl
+# init. Unlike the one of libjoined.sh, it has no administrators.
 new_cluster()
 {
 	[ $# -gt 0 ] || set -- Window=16 CheckpointInterval=8
@@ -70,8 +70,8 @@ old_cluster()
 	for s; do settings="$settings --set $s"; done
 	replicas=0=127.0.0.1:$port,1=127.0.0.1:$((port + 1)),2=127.0.0.1:$((port + 2)),3=127.0.0.1:$((port + 3))
 	# shellcheck disable=SC2086 # no setting has a space
-	"$bin/pbftctl" genconf --replica "$replicas" --clients 100-103 $settings --keys keys \
-		>cluster.conf || bail "genconf failed"
+	"$bin/pbftctl" genconf --replica "$replicas" --clients "${client_ids:-100-103}" $settings \
+		--keys keys >cluster.conf || bail "genconf failed"
 }
 
 # start I [OPTION...]: start replica I with the cluster file $conf and the program $pbftd, logging

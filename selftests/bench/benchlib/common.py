@@ -3,47 +3,22 @@
 import json
 import os
 import re
-import subprocess
 import sys
 import time
+
+from local import Failed, of_latencies, run     # noqa: F401
 
 HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 TOP = os.path.dirname(os.path.dirname(HERE))
 B = os.path.join(TOP, os.environ.get("B", "build"))
-BIN = os.path.join(B, "bin")
 DEFAULT_MAC = "siphash128"
 MAC = os.environ.get("BENCH_MAC", DEFAULT_MAC)
 OUT = os.path.join(B, "bench" if MAC == DEFAULT_MAC else "bench-" + re.sub(r"\W", "-", MAC))
 QUICK = os.environ.get("BENCH_QUICK", "") not in ("", "0")
 
 
-class Failed(Exception):
-    """With a sentence for a person."""
-
-
 def say(text):
     print(f"bench: {text}", flush=True)
-
-
-def run(args, limit, **more):
-    """A command's standard output; Failed if it fails or takes too long."""
-    try:
-        done = subprocess.run(args, capture_output=True, text=True, timeout=limit,
-                              stdin=subprocess.DEVNULL, check=False, **more)
-    except subprocess.TimeoutExpired as e:
-        raise Failed(f"{' '.join(args)[:200]}: not done after {limit} s") from e
-    if done.returncode:
-        raise Failed(f"{' '.join(args)[:200]}: exit status {done.returncode}\n"
-                     f"{done.stdout[-500:]}\n{done.stderr[-1500:]}")
-    return done.stdout
-
-
-def wait_for(what, condition, seconds=60):
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            raise Failed(f"waited {seconds} s in vain for {what}")
-        time.sleep(0.05)
 
 
 def save(name, data):
@@ -85,14 +60,6 @@ def ratio(above, below, digits=4):
     if len(above) != len(below) or not above:
         raise Failed(f"{len(above)} and {len(below)} repetitions make no ratio")
     return figure([a / b for a, b in zip(above, below)], digits)
-
-
-def of_latencies(microseconds, seconds):
-    """A result like pbft-bench's, of all operations of so many seconds."""
-    if not microseconds:
-        raise Failed("no operation was answered")
-    return {"latency_ns": {"p50": 1000 * median(map(float, microseconds))},
-            "throughput": len(microseconds) / seconds}
 
 
 def pooled(histograms):

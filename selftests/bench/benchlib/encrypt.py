@@ -4,8 +4,10 @@
 A cluster with the defaults of `pbftctl init` is compared with one that has siphash128 and no
 encryption. Both have the key-value store and journals in memory, and are measured alternately.
 """
-import tempfile
+import contextlib
 from typing import Any
+
+import local
 
 from . import native
 from .common import QUICK, ratio, remembered
@@ -41,19 +43,15 @@ def row_of(where: str, work: str, clients: int, plain: Results, encrypted: Resul
 
 def on_host() -> list[list[str]]:
     rows = []
-    processes = native.Processes()
-    with tempfile.TemporaryDirectory(prefix="pbft-bench.", dir="/dev/shm") as where:
-        try:
-            both = [native.Store(where, processes, [*settings, "ReadOnly=yes"], native.N)
-                    for settings in (PLAIN, ENCRYPTED)]
-            for work, clients, _ in ROWS:
-                name, *options = WORKLOADS[work][1]
-                rounds = [[cluster.load(name, clients, *options, "--seconds=0.5", "--warmup=0.1")
-                           for cluster in both] for _ in range(ROUNDS)]
-                rows.append(row_of("userspace, by the clock", work, clients,
-                                   [r[0] for r in rounds], [r[1] for r in rounds]))
-        finally:
-            processes.end()
+    with contextlib.ExitStack() as stack:
+        both = [native.replicas(stack, local.MEMORY, [*settings, "ReadOnly=yes"]).start()
+                for settings in (PLAIN, ENCRYPTED)]
+        for work, clients, _ in ROWS:
+            name, *options = WORKLOADS[work][1]
+            rounds = [[cluster.load(name, clients, 0.1, 0.5, *options) for cluster in both]
+                      for _ in range(ROUNDS)]
+            rows.append(row_of("userspace, by the clock", work, clients,
+                               [r[0] for r in rounds], [r[1] for r in rounds]))
     return rows
 
 

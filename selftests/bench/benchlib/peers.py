@@ -11,17 +11,17 @@ in PEER_DIR, and four words ADDRESS:PORT:PORT in PEER_NODES. It is called as
   load put|get CLIENTS WARMUP_MS MS     print the microseconds of each operation, one a line
 """
 import collections
+import contextlib
 import functools
 import os
-import subprocess
-import tempfile
+
+import local
 
 from . import native
-from .common import HERE, OUT, QUICK, figure, of_latencies, ratio, remembered, run, wait_for
+from .common import OUT, QUICK, figure, ratio, remembered, run
 from .report import heading, pm, publish, table
 from .vm import Guest
 
-ETCD = os.path.join(HERE, "peer-etcd.sh")
 ROUNDS = 2 if QUICK else 4
 USER = "userspace replicas"
 
@@ -36,44 +36,18 @@ def name_of(program):
     return run([program, "name"], 60).strip()
 
 
-class Peer:
-    """Another system on this host's loopback."""
-
-    def __init__(self, program, where, processes):
-        self.program = program
-        own = tempfile.mkdtemp(dir=where)
-        ports = native.free_ports(2 * native.N)
-        self.env = {**os.environ, "PEER_DIR": own, "PEER_NODES": " ".join(
-            f"127.0.0.1:{a}:{b}" for a, b in zip(ports[::2], ports[1::2]))}
-        for i in range(native.N):
-            processes.start([program, "serve", str(i)], f"{own}/{i}.log", self.env)
-        wait_for(program, self.ready, 300)
-
-    def ready(self):
-        return not subprocess.run([self.program, "ready"], env=self.env, capture_output=True,
-                                  timeout=300, check=False).returncode
-
-    def load(self, work, clients):
-        times = [str(round(1000 * s)) for s in (native.WARMUP, native.SECONDS)]
-        text = run([self.program, "load", work, str(clients), *times], native.LIMIT, env=self.env)
-        return of_latencies(text.split(), native.SECONDS)
-
-
 def on_host(contest, directory, programs=()):
     """{system: {row: results}}"""
     results = collections.defaultdict(functools.partial(collections.defaultdict, list))
-    processes = native.Processes()
-    with tempfile.TemporaryDirectory(prefix="pbft-bench.", dir=directory) as where:
-        try:
-            systems = {USER: native.Store(where, processes, contest.settings, contest.n)}
-            for program in ETCD, *programs:
-                systems[name_of(program)] = Peer(program, where, processes)
-            for _ in range(ROUNDS):
-                for work, clients in contest.rows:
-                    for name, system in systems.items():
-                        results[name][f"{work} {clients}"].append(system.load(work, clients))
-        finally:
-            processes.end()
+    with contextlib.ExitStack() as stack:
+        systems = {USER: native.replicas(stack, directory, contest.settings, contest.n).start()}
+        for program in local.ETCD, *programs:
+            systems[name_of(program)] = local.Peer(stack, directory, program)
+        for _ in range(ROUNDS):
+            for work, clients in contest.rows:
+                for name, system in systems.items():
+                    results[name][f"{work} {clients}"].append(
+                        system.load(work, clients, native.WARMUP, native.SECONDS))
     return {name: {row: all_[1:] for row, all_ in rows.items()} for name, rows in results.items()}
 
 
@@ -84,7 +58,7 @@ def in_vm(contest, disk=False):
         smp=2, files=("/usr/bin/etcd", "/usr/bin/h2load"), disk=disk)
     return {name: {f"{work} {clients}": guest.results(cluster, work, clients)
                    for work, clients in contest.rows}
-            for name, cluster in (("kernel replicas", "j0"), (USER, "w0"), (name_of(ETCD), "etcd"))}
+            for name, cluster in (("kernel replicas", "j0"), (USER, "w0"), (name_of(local.ETCD), "etcd"))}
 
 
 def comparison(systems, base):
@@ -111,7 +85,7 @@ def measure(header):
     """peers.json and peers.md."""
     programs = os.environ.get("BENCH_PEERS", "").split()
     host = remembered("other systems on this host",
-                      lambda: on_host(BYZANTINE, "/dev/shm", programs))
+                      lambda: on_host(BYZANTINE, local.MEMORY, programs))
     results = {**header, "host": host, "vm": in_vm(BYZANTINE)}
     publish("peers", results, [
         *heading("Beside other systems", results),
@@ -129,4 +103,4 @@ def measure_crash(header):
         "Each has three nodes, and flushes its log before it answers. Values have 100 bytes.",
         "All files, and the flushes of the VM, go to the disk of `build/`.",
         "`logged` is `put --logged`. etcd has no such operation, so its `put` stands there.",
-        *both_places(results, name_of(ETCD))])
+        *both_places(results, name_of(local.ETCD))])
