@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# The top-level Makefile of kpbft. `make help` lists the targets.
+# The top-level Makefile of kpbft. `make help` lists the main targets.
 
 MAKEFLAGS += --no-builtin-rules
 B ?= build
@@ -59,103 +59,64 @@ include $(wildcard userspace/*/build.mk selftests/*/build.mk scripts/*/build.mk)
 include scripts/packaging/install.mk
 
 .PHONY: all userspace modules check check-all quick try demo sim install uninstall modules_install \
-	dkms-install deps clean help FORCE
+	dkms-install deps clean help help-all FORCE
 .DEFAULT_GOAL := all
 
+## all: build the programs, libpbft and pbft.ko in build/; this is the default
 all: userspace modules test-modules
 
-help:
-	@echo 'make             build the userspace programs and pbft.ko in $(B)/'
-	@echo 'make demo        replicate a log across four VMs, and kill the primary'
-	@echo 'make demo-kubernetes   run kube-apiserver on four replicas, one of which forges data'
-	@echo 'make try         start four local replicas, and open a prompt for their store'
-	@echo 'make check       run the main tests and the linters, installing what they need;'
-	@echo '                 STEPS="units sim" runs only those steps'
-	@echo 'make check-all   also run the slow steps, including the debug kernel; ALL=1 ignores'
-	@echo '                 cached passes'
-	@echo 'make quick       run the pre-commit tests (under three minutes)'
-	@echo 'make sim         run the simulator: SEEDS=N START=S REPLICAS=n'
-	@echo 'make fuzz        run each fuzzer for FUZZ_TIME seconds (needs clang and'
-	@echo '                 libclang-rt-14-dev)'
-	@echo 'make prove       prove that the wire decoders never read out of bounds (needs cbmc)'
-	@echo 'make coverage    report which lines of kmod/core the tests reach'
-	@echo 'make model       model-check the view change with spin'
-	@echo 'make mutants     check that the tests find bugs planted in the core: MUTANT_SEEDS=N'
-	@echo 'make bench       measure latency and throughput, as ratios (one hour); BENCH_QUICK=1'
-	@echo '                 shortens the run'
-	@echo 'make bench-targets   measure only the headline figures (20 minutes)'
-	@echo 'make bench-journal   measure the cost of journals; bench-transfer measures a state'
-	@echo '                     transfer'
-	@echo 'make bench-keys      measure a put with a thousand to ten million keys (3 minutes)'
-	@echo 'make bench-store     compare the key-value store on kernel and userspace replicas'
-	@echo 'make bench-kernel    run only the bench-store cases that have a performance target'
-	@echo '                     (five minutes)'
-	@echo 'make bench-encrypt   measure the cost of encryption (five minutes)'
-	@echo 'make bench-mvcc      measure the cost of revisions and watches'
-	@echo 'make bench-snapshot  measure saving and restoring 1 GB, and how saving affects'
-	@echo '                     clients'
-	@echo 'make bench-peers     compare the store with etcd and the systems in BENCH_PEERS'
-	@echo 'make bench-crash     compare only FaultModel = crash with etcd'
-	@echo 'make bench-etcd      compare the pbft-etcd gateway with etcd, using the same client'
-	@echo 'make bench-profile   profile executed instructions: CLUSTER=k0 CLIENTS=256 DELAY=1ms'
-	@echo 'make bench-insn  compare instruction counts of the core with the committed figures'
-	@echo 'make static      run W=1, sparse, clang, checkpatch, coccinelle, kernel-doc,'
-	@echo '                 shellcheck, flake8, mypy, luacheck, and the layer, netlink and'
-	@echo '                 mutant pattern checks'
-	@echo 'make check-debug run the kselftests on a debug kernel: FLAVOUR=debug|lite|kcsan|uml'
-	@echo 'make blackouts   cut the power of all replicas under load: LOOPS=50; VMS=1 uses four'
-	@echo '                 VMs'
-	@echo 'make check-upgrade   upgrade four VMs from the first release to this version, and'
-	@echo '                     test epoch changes'
-	@echo 'make torture     run real daemons and clients under random faults:'
-	@echo '                 SEEDS=N START=S JOBS=J'
-	@echo 'make torture-kernel  run the torture test with kernel replicas, in a VM'
-	@echo 'make check-debian13  test the build, the demo and the newest kernel on a fresh'
-	@echo '                     Debian 13 (needs root)'
-	@echo 'make check-arm64     cross-build for arm64, then run the kselftests and a'
-	@echo '                     mixed-architecture cluster in QEMU'
-	@echo 'make check-kernels   test the module on the newest available kernel'
-	@echo 'make check-tracing   test the perf and bpftrace examples in a VM'
-	@echo 'make check-install   test DKMS, module signing and loading on demand'
-	@echo 'make modules     build pbft.ko for KVER=$(KVER)'
-	@echo 'make install     install the programs, libpbft, headers, Python package and man'
-	@echo '                 pages under PREFIX=$(PREFIX)'
-	@echo 'make install-system    install the systemd units, and completion for bash and zsh'
-	@echo 'make uninstall, make uninstall-system   remove the installed files'
-	@echo 'make modules_install   install pbft.ko for the running kernel (or KVER=)'
-	@echo 'make dkms-install      install the sources for DKMS under $(PREFIX_SRC)'
-	@echo 'make deb         build the Debian packages in $(B)/deb'
-	@echo 'make compile_commands.json   generate the compilation database for clangd'
-	@echo 'make htmldocs    build the manual in $(B)/html'
-	@echo 'make deps        install missing Debian packages'
+# A line "## TARGET: TEXT" describes each phony target; selftests/unit/test-tools.sh checks that.
+# $(call describe,TARGETS) prints these descriptions.
+describe = for t in $(1); do sed -n "s/^\#\# $$t: /$$t\t/p" $(filter-out %.d,$(MAKEFILE_LIST)); done | \
+	awk -F '\t' '{ printf "  %-22s%s\n", $$1, $$2 }'
+described = $(sort $(shell sed -n 's/^\#\# \([^ ]*\): .*/\1/p' $(filter-out %.d,$(MAKEFILE_LIST))))
+help-try := try demo
+help-build := all install modules_install deb htmldocs clean
+help-test := quick check check-all static torture bench-targets
 
+## help: list the main targets
+help:
+	@echo 'Try it:'; $(call describe,$(help-try))
+	@echo 'Build and install:'; $(call describe,$(help-build))
+	@echo 'Test and measure:'; $(call describe,$(help-test))
+	@echo 'More:'; $(call describe,help-all)
+
+## help-all: list the other targets
+help-all:
+	@$(call describe,$(filter-out $(help-try) $(help-build) $(help-test) help-all,$(described)))
+
+## deps: install missing Debian packages
 deps:
 	scripts/deps.sh
 
+## check: run the main tests and the linters; STEPS="units sim" selects steps
 check:
 	ALL=$(ALL) scripts/check.py $(STEPS)
 
+## check-all: also run the slow steps; ALL=1 ignores cached passes
 check-all:
 	ALL=$(ALL) scripts/check.py all
 
-# Write the compilation database for clangd and other tools. bear records only the files that are
-# compiled while it watches, so this builds from scratch.
+# bear records only the files that are compiled while it watches, so this builds from scratch.
 .PHONY: compile_commands.json
+## compile_commands.json: write the compilation database for clangd
 compile_commands.json:
 	scripts/deps.sh build kmod editor
 	rm -rf $(B)/bear
 	bear --output $@ -- $(MAKE) -s -j$(shell nproc) B=$(B)/bear KDIR=$(abspath $(KDIR)) userspace modules
 
-# The tests to run before each commit. They take under three minutes.
+## quick: run the tests that belong before each commit
 quick:
 	scripts/check.py quick
 
+## try: start four local replicas, and open a prompt for their store
 try:
 	@scripts/deps.sh build
 	@$(MAKE) -s -j$(shell nproc) $(B)/lib/libpbft.so.0 \
 		$(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-service pbft-etcd)
 	@PBFT_BIN=$(B)/bin scripts/try
 
+## demo: replicate a log across four VMs, and kill the primary
 demo:
 	scripts/deps.sh
 	$(MAKE) -s -j$(shell nproc) all
@@ -185,23 +146,26 @@ $(B)/obj/%.o: %.c
 	$(CC) $(CFLAGS_ALL) $($*-cflags) -MMD -MP -MT $@ -c -o $@ $<
 	$(if $(WERROR),,@echo $@ >>$(B)/lenient)
 
-# Prepare for a build with WERROR=1: delete the objects that were compiled without it, which the
-# file "lenient" lists, so that make compiles them again.
+# The file "lenient" lists the objects that a later build with WERROR=1 must compile again.
 .PHONY: strict
+## strict: delete the objects that were compiled without WERROR=1
 strict:
 	@mkdir -p $(B) && touch $(B)/lenient && xargs rm -f <$(B)/lenient && rm $(B)/lenient
 
+## userspace: build all programs and tests, but no module
 userspace:
 
 SEEDS ?= 1000
 START ?= 1
 # The number of replicas in a simulated cluster. With 0, the seed of each run determines it.
 REPLICAS ?= 0
+## sim: run the simulator: SEEDS=N START=S REPLICAS=n
 sim: $(B)/bin/pbft-sim
 	$< --seeds $(SEEDS) --start $(START) --replicas $(REPLICAS) --jobs $(shell nproc)
 
 # The module is built in a tree of symbolic links, so that the sources stay clean and builds for
 # several kernels can coexist. Dangling links are removed first.
+## modules: build pbft.ko for the kernel KVER
 modules:
 	@mkdir -p $(B)/kmod/$(KVER)
 	cp -asuf $(CURDIR)/kmod/. $(B)/kmod/$(KVER)/
@@ -220,8 +184,10 @@ installed = $(patsubst %,$(B)/bin/%:$(PREFIX)/bin,$(installed-progs)) \
 pkgconfigdir = $(DESTDIR)$(LIBDIR)/pkgconfig
 
 .PHONY: installed
+## installed: build what `make install` copies
 installed: $(foreach i,$(installed),$(firstword $(subst :, ,$(i))))
 
+## install: install programs, libpbft, the Python package and man pages below PREFIX
 install: installed
 	@set -e; for i in $(installed); do \
 		file=$${i%%:*} dir=$(DESTDIR)$${i#*:} mode=644; \
@@ -233,6 +199,7 @@ install: installed
 	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@VERSION@|$(VERSION)|' \
 		userspace/libpbft/libpbft.pc.in >$(pkgconfigdir)/libpbft.pc
 
+## uninstall: remove what `make install` has installed
 uninstall:
 	@for i in $(installed); do \
 		file=$${i%%:*}; rm -f $(DESTDIR)$${i#*:}/$${file##*/}; \
@@ -241,12 +208,14 @@ uninstall:
 	[ ! -d $(DESTDIR)$(PREFIX)/include/pbft ] || \
 		rmdir --ignore-fail-on-non-empty $(DESTDIR)$(PREFIX)/include/pbft
 
+## modules_install: install pbft.ko for the running kernel, or for KVER
 modules_install:
 	$(MAKE) modules KVER=$(RUNNING)
 	$(MAKE) -C /lib/modules/$(RUNNING)/build M=$(CURDIR)/$(B)/kmod/$(RUNNING) \
 		PBFT_TOP=$(CURDIR) INSTALL_MOD_DIR=updates modules_install
 
 # Follow this with: dkms install pbft/$(VERSION)
+## dkms-install: install the module's sources for DKMS below PREFIX_SRC
 dkms-install:
 	install -d $(srcdir)/uapi/linux
 	cd kmod && for f in Kbuild $$(find * -name '*.[ch]' -o -name '*.sh'); do \
@@ -255,10 +224,12 @@ dkms-install:
 	install -m 644 uapi/linux/pbft.h $(srcdir)/uapi/linux
 	sed 's/@VERSION@/$(VERSION)/' kmod/dkms.conf.in > $(srcdir)/dkms.conf
 
+## clean: remove the build directory
 clean:
 	rm -rf $(B)
 
 .PHONY: htmldocs
+## htmldocs: build the manual in build/html
 htmldocs:
 	scripts/deps.sh docs
 	sphinx-build -q -W --keep-going -n -d $(B)/doctrees Documentation $(B)/html

@@ -11,11 +11,11 @@ instrumented := UBSAN_SANITIZE=y KCOV_INSTRUMENT=y
 
 .PHONY: debug-kernel debug-modules check-debug
 
+## debug-kernel: build the debug kernel of FLAVOUR
 debug-kernel:
 	scripts/kernels/build.sh $(FLAVOUR)
 
-# For a debug kernel, build pbft.ko, the modules that the tests use, and the module in plant/, which
-# contains deliberate bugs.
+## debug-modules: build pbft.ko, the tests' modules and one with deliberate bugs for that kernel
 debug-modules:
 	$(MAKE) modules test-modules KVER=$(debug-version) ARCH=$(karch) KFLAGS='$(instrumented)'
 	@mkdir -p $(B)/kmod/$(debug-version)/plant
@@ -23,6 +23,7 @@ debug-modules:
 	$(MAKE) -C $(B)/kernels/$(FLAVOUR) M=$(CURDIR)/$(B)/kmod/$(debug-version)/plant \
 		ARCH=$(karch) $(instrumented) modules
 
+## check-debug: run the kselftests on a debug kernel: FLAVOUR=debug|lite|kcsan|uml
 check-debug:
 	scripts/deps.sh kernels build vm
 	$(MAKE) -s -j$(shell nproc) userspace
@@ -30,15 +31,18 @@ check-debug:
 
 .PHONY: static check-kernels check-install
 
+## static: run the linters and static checks; CHECKS selects some (scripts/static.sh)
 static:
 	scripts/deps.sh static build
 	scripts/static.sh $(CHECKS)
 
+## check-kernels: test the module on the newest available kernel
 check-kernels:
 	scripts/deps.sh build vm
 	$(MAKE) -s -j$(shell nproc) userspace
 	scripts/check-kernels.sh $(TESTS)
 
+## check-install: test DKMS, module signing and loading on demand
 check-install:
 	scripts/deps.sh build vm install
 	$(MAKE) -s -j$(shell nproc) userspace
@@ -46,10 +50,12 @@ check-install:
 
 .PHONY: check-debian13 check-arm64
 
+## check-debian13: test the build, the demo and the newest kernel on Debian 13 (needs root)
 check-debian13:
 	scripts/deps.sh debian13
 	scripts/check-debian13.sh $(TESTS)
 
+## check-arm64: cross-build for arm64, then run kselftests and a mixed cluster in QEMU
 check-arm64:
 	scripts/deps.sh build vm arm64
 	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,$(installed-progs)) modules

@@ -6,6 +6,7 @@ DEBVERSION ?= $(VERSION)-1
 deb-tree = $(B)/deb/kpbft-$(VERSION)
 
 .PHONY: deb
+## deb: build the Debian packages in build/deb
 deb:
 	scripts/deps.sh deb
 	rm -rf $(B)/deb

@@ -15,6 +15,7 @@ system-units := pbft@.service pbft-etcd.service pbft-redis.service
 with-places = sed 's|@BINDIR@|$(PREFIX)/bin|g; s|@CONFDIR@|$(SYSCONFDIR)/pbft|g'
 
 .PHONY: install-system uninstall-system
+## install-system: install the systemd units, and completion for bash and zsh
 install-system:
 	install -d $(addprefix $(DESTDIR),$(SYSCONFDIR)/pbft $(UNITDIR) $(SYSUSERSDIR) \
 		$(SYSCTLDIR) $(GENERATORDIR) $(BASHCOMPDIR) $(ZSHCOMPDIR))
@@ -35,7 +36,7 @@ install-system:
 	{ echo '#compdef $(system-tools)' && cat scripts/packaging/completion/words.sh \
 		scripts/packaging/completion/zsh.sh; } | install -m 644 /dev/stdin $(DESTDIR)$(ZSHCOMPDIR)/_pbft
 
-# Remove the system files, but keep the configuration, the replicas' state and the user pbft.
+## uninstall-system: undo install-system, but keep the configuration, the state and the user
 uninstall-system:
 	rm -f $(addprefix $(DESTDIR)$(UNITDIR)/,$(system-units)) $(DESTDIR)$(GENERATORDIR)/pbft-generator \
 		$(DESTDIR)$(SYSUSERSDIR)/pbft.conf $(DESTDIR)$(SYSCTLDIR)/30-pbft.conf \

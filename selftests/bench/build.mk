@@ -11,28 +11,27 @@ bench-spin-src = $(bench)/spin.c $(bench)/result.c userspace/tools/bench/hist.c
 bench-checkpoint-src = $(bench)/checkpoint.c
 bench-fill-src = $(bench)/fill.c
 
-# Measure how the cost of a put depends on the number of keys. ARGS holds options for keys.py.
 .PHONY: bench-keys
+## bench-keys: measure a put with a thousand to ten million keys; ARGS goes to keys.py
 bench-keys: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench bench-fill)
 	B=$(B) $(bench)/keys.py $(ARGS)
 
-# With UPDATE=1, this rewrites the reference instruction counts that are stored in the repository.
 .PHONY: bench-insn
+## bench-insn: compare the core's instruction counts with insn.txt; UPDATE=1 rewrites that
 bench-insn: $(B)/bin/bench-insn
 	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/insn.py $(if $(UPDATE),--update)
 
-# Build pbft_floor.ko, which measures the bare cost of datagrams and MACs, next to pbft.ko.
 .PHONY: bench-module
+## bench-module: build pbft_floor.ko, which measures the bare cost of datagrams and MACs
 bench-module: modules
 	@mkdir -p $(B)/kmod/$(KVER)/floor
 	cp -asuf $(CURDIR)/$(bench)/floor/. $(B)/kmod/$(KVER)/floor/
 	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER)/floor $(KFLAGS) modules
 
-# `make bench` prints the headline figures first, and then measures for about 40 minutes more.
-# BENCH_QUICK=1 is a smoke test of that second part.
 bench-progs := pbftctl pbftd pbft-kv pbft-bench bench-norep bench-spin bench-mac bench-insn
 
 .PHONY: bench-targets
+## bench-targets: measure the manual's figures (20 minutes)
 bench-targets:
 	scripts/deps.sh build vm bench peers
 	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,$(bench-progs) bench-fill) bench-module
@@ -43,6 +42,14 @@ bench: $(if $(BENCH_QUICK),,bench-targets)
 .PHONY: bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-crash \
 	bench-encrypt
 bench-peers: bench-crash
+## bench: run bench-targets, then measure for 40 minutes more; BENCH_QUICK=1 is a smoke test
+## bench-journal: measure the cost of journals
+## bench-transfer: measure a state transfer
+## bench-store: compare the key-value store on kernel and userspace replicas
+## bench-kernel: run only the cases of bench-store that have a target (five minutes)
+## bench-peers: compare the store with etcd and the systems in BENCH_PEERS
+## bench-crash: compare FaultModel = crash with etcd
+## bench-encrypt: measure the cost of encryption (five minutes)
 bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-crash bench-encrypt:
 	scripts/deps.sh build vm bench $(if $(filter bench-peers bench-crash,$@),peers)
 	$(MAKE) -s $(bench-progs:%=$(B)/bin/%)
@@ -56,12 +63,14 @@ CLIENTS ?= 256
 DELAY ?= 1ms
 WORK ?= 0/0
 .PHONY: bench-profile
+## bench-profile: profile a cluster under load: CLUSTER=k0 CLIENTS=256 DELAY=1ms
 bench-profile:
 	scripts/deps.sh build vm profile
 	$(MAKE) -s -j$(shell nproc) userspace bench-module
 	B=$(B) $(bench)/run.py --profile $(CLUSTER) $(CLIENTS) $(DELAY) $(WORK)
 
 .PHONY: bench-snapshot
+## bench-snapshot: measure saving and restoring 1 GB, and how saving affects clients
 bench-snapshot: $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-bench bench-fill)
 	PBFT_BIN=$(B)/bin $(bench)/snapshot.py
 	PBFT_BIN=$(B)/bin $(bench)/snapshot-load.sh

@@ -6,6 +6,7 @@
 COVERAGE_SEEDS ?= 80
 
 .PHONY: coverage
+## coverage: report which lines of kmod/core the tests reach
 coverage:
 	B=$(B) selftests/coverage/run.py --seeds $(COVERAGE_SEEDS)
 

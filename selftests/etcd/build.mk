@@ -4,12 +4,14 @@
 etcd-test-progs = $(addprefix $(B)/bin/,pbftctl pbftd byzantine-pbftd pbft-etcd)
 
 .PHONY: demo-kubernetes bench-etcd
+## demo-kubernetes: run kube-apiserver on four replicas, one of which forges data
 demo-kubernetes:
 	scripts/deps.sh build etcd $(if $(VMS),vm)
 	B=$(B) scripts/fetch-kubernetes
 	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs) $(if $(VMS),modules)
 	PBFT_BIN=$(B)/bin selftests/etcd/kubernetes.sh $(if $(VMS),--vms)
 
+## bench-etcd: compare the pbft-etcd gateway with etcd, using the same client
 bench-etcd:
 	scripts/deps.sh build etcd peers
 	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs)

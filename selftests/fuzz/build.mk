@@ -55,10 +55,13 @@ $(FUZZ_B)/obj/%.o: %.c
 	$(FUZZ_CC) $(FUZZ_CFLAGS) $($*-cflags) $($(FUZZ_B)/$*-cflags) -MMD -MP -MT $@ -c -o $@ $<
 
 .PHONY: fuzz-build fuzz prove
+## fuzz-build: build the fuzzers (needs clang and libclang-rt-14-dev)
 fuzz-build: $(fuzz-progs:%=$(FUZZ_B)/bin/fuzz-%)
 
+## fuzz: run each fuzzer for FUZZ_TIME seconds
 fuzz: fuzz-build
 	B=$(B) selftests/fuzz/run.sh -t $(FUZZ_TIME) -j $(FUZZ_JOBS) $(FUZZ)
 
+## prove: prove that the wire decoders never read out of bounds (needs cbmc)
 prove:
 	B=$(B) selftests/fuzz/prove.sh $(PROVE)

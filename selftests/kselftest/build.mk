@@ -6,6 +6,7 @@ kst-progs := nl-refusals nl-events check-history evil-replica nl-fuzz udp-fuzz \
 progs += $(kst-progs)
 
 .PHONY: kselftest-programs
+## kselftest-programs: build the programs that the kselftests run
 kselftest-programs: $(addprefix $(B)/bin/,$(kst-progs))
 
 nl-refusals-src = $(wildcard $(kst)/netlink/nl-refusals*.c) $(B)/gen/extack-texts.c
@@ -32,17 +33,16 @@ $(B)/gen/extack-texts.c: $(kst)/netlink/extack-texts.awk $(module-src) \
 $(B)/gen/nl-spec-cflags := -I$(kst)/netlink
 $(B)/gen/extack-texts-cflags := -I$(kst)/netlink
 
-# Build failsites.ko, which makes allocations of pbft.ko fail, next to pbft.ko.
 .PHONY: test-modules
+## test-modules: build failsites.ko, which makes allocations of pbft.ko fail
 test-modules:
 	@mkdir -p $(B)/kmod/$(KVER)/failsites
 	cp -asuf $(CURDIR)/$(kst)/failsites/. $(B)/kmod/$(KVER)/failsites/
 	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER)/failsites $(KFLAGS) modules
 
-# `make blackouts` cuts the power of all replicas LOOPS times. With VMS=1 each replica has its own
-# VM.
 LOOPS ?= 50
 .PHONY: blackouts
+## blackouts: cut the power of all replicas under load: LOOPS=50; VMS=1 uses four VMs
 blackouts:
 	scripts/deps.sh build vm
 	$(MAKE) -s -j$(shell nproc) userspace modules

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
 .PHONY: model
+## model: model-check the view change with spin
 model:
 	selftests/model/run.sh

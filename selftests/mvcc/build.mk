@@ -5,6 +5,7 @@ mvcc-bench-src = selftests/mvcc/bench.c
 mvcc-bench-lib = $(public)
 
 .PHONY: bench-mvcc
+## bench-mvcc: measure the cost of revisions and watches
 bench-mvcc:
 	scripts/deps.sh build vm etcd peers
 	$(MAKE) -s -j$(shell nproc) modules \

@@ -14,6 +14,7 @@ torture-progs := pbftd pbftctl pbft-redis pbft-service check-history evil-replic
 	stale-pbftd torture-inject.so torture-service.so pbft-kv fake-hosts.so
 
 .PHONY: torture torture-programs torture-kernel
+## torture-programs: build the programs of the torture test
 torture-programs: $(addprefix $(B)/bin/,$(torture-progs)) $(B)/lib/libpbft.so.0
 
 # Pass a variable on as an option only if it was set on make's command line, because the defaults of
@@ -22,11 +23,13 @@ torture-option = $(if $(filter command line,$(origin $(1))),$(2) $($(1)))
 torture-run = B=$(B) selftests/torture/torture.py $(call torture-option,SEEDS,--seeds) \
 	$(call torture-option,START,--start) $(call torture-option,JOBS,--jobs)
 
+## torture: run real daemons and clients under random faults: SEEDS=N START=S JOBS=J
 torture:
 	scripts/deps.sh torture
 	$(MAKE) -s -j$(shell nproc) torture-programs
 	$(torture-run)
 
+## torture-kernel: run the torture test with kernel replicas, in a VM
 torture-kernel:
 	scripts/deps.sh torture vm
 	$(MAKE) -s -j$(shell nproc) torture-programs modules

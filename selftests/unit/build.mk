@@ -21,8 +21,8 @@ unit-ctl-src += $(call c-files,userspace/tools/pbftctl)
 unit-redis-resp-src += userspace/gateway/redis/resp.c $(wildcard userspace/gateway/common/buf.c)
 unit-library-lib = $(public)
 
-# Print the unit tests that exercise only the protocol core, for the mutant and coverage runners.
 .PHONY: core-units
+## core-units: list the unit tests of the core alone, for the mutant and coverage runners
 core-units:
 	@echo $(filter-out unit-journal-file,$(call unit-name,unit,$(call c-files, \
 		$(addprefix selftests/unit/,base core journal))))

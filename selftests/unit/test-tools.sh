@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # Tests of the test tools: once.py repeats a test when its inputs have changed, corpus.sh adds
-# an input to an archive, and layers.py finds calls to a higher layer.
+# an input to an archive, and layers.py finds calls to a higher layer. Then two rules of the tree.
 top=$(cd "$(dirname "$0")/../.." && pwd)
 dir=$(mktemp -d) || exit 1
 trap 'rm -rf "$dir"' EXIT
@@ -79,4 +79,13 @@ check "layers.py finds a directory that is not in its list" grep -qx '# kmod/new
 check "layers.py finds too many C files among the tests" grep -q '^not ok .* C files' "$dir/out"
 check "layers.py finds too many shell tests" grep -q '^not ok .* shell tests' "$dir/out"
 check "layers.py finds two tests with one name" grep -qx '# selftests/user/other/1.sh' "$dir/out"
+
+in_top() { MAKEFLAGS='' make -s -C "$top" "$@"; }
+check_is "make help and make help-all describe each phony target once" \
+	"$(in_top help help-all | awk '/^ / { print $1 }' | sort)" \
+	"$(in_top -pq FORCE | sed -n 's/^\.PHONY: //p' | xargs -n 1 | grep -vx FORCE | sort)"
+# The exceptions run in guests that lack the file.
+check_is "only tap.sh prints test results in shell" \
+	"$(cd "$top" && grep -rlE '^#!.*sh$|shellcheck shell' scripts selftests --exclude-dir=guest |
+		xargs grep -lE "(echo|printf) +['\"]?(not )?ok[ '\"][^>]*$")" selftests/tap.sh
 done_testing

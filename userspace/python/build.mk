@@ -9,10 +9,12 @@ python-files := $(wildcard userspace/python/pbft/*.py) userspace/python/pbft/py.
 
 .PHONY: install-python uninstall-python
 install: install-python
+## install-python: install only the Python package
 install-python:
 	install -D -m 644 -t $(python-target) $(python-files)
 
 uninstall: uninstall-python
+## uninstall-python: remove only the Python package
 uninstall-python:
 	dir=$(python-target) && rm -f $(patsubst %,$$dir/%,$(notdir $(python-files))) && \
 		rm -rf $$dir/__pycache__ && \
