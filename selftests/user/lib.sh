@@ -124,6 +124,19 @@ kv()
 		-t "${seconds:-120}" "$@"
 }
 
+# exits STATUS PATTERN COMMAND...: succeed if the command exits with this status, and its standard
+# error, which goes to the file err, matches the pattern
+exits()
+{
+	want=$1 words=$2
+	shift 2
+	"$@" 2>err
+	got=$?
+	[ $got = "$want" ] && grep -q -e "$words" err && return 0
+	diag "status $got, wanted $want: $(head -n 1 err)"
+	return 1
+}
+
 # field I NAME: print a field of replica I's status
 field()
 {
@@ -134,6 +147,15 @@ field()
 at_least()
 {
 	[ "$(field "$1" "$2")" -ge "$3" ] 2>/dev/null
+}
+
+# same_checkpoint: succeed if all four replicas report the same checkpoint, with the same digest
+same_checkpoint()
+{
+	for i in 1 2 3; do
+		[ "$(field 0 checkpoint) $(field 0 checkpoint_digest)" = \
+			"$(field "$i" checkpoint) $(field "$i" checkpoint_digest)" ] || return 1
+	done
 }
 
 # all_ready: wait until all four replicas have started and vote. A client's answer does not show

@@ -11,9 +11,5 @@ call() { kv 100 call "$1" 2>err; }
 same_state()
 {
 	[ "$(field 0 checkpoint)" -gt "${1:-0}" ] || call other >out
-	for i in 1 2 3; do
-		[ "$(field 0 checkpoint) $(field 0 checkpoint_digest)" = \
-			"$(field "$i" checkpoint) $(field "$i" checkpoint_digest)" ] || return 1
-	done
-	[ "$(field 0 checkpoint)" -gt "${1:-0}" ]
+	same_checkpoint && [ "$(field 0 checkpoint)" -gt "${1:-0}" ]
 }

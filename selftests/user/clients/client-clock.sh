@@ -23,9 +23,7 @@ start_with_journals()
 
 restart()
 {
-	for pid in $pids; do kill "$pid"; done
-	for pid in $pids; do within 60 gone "$pid" || bail "a replica does not end"; done
-	pids=
+	stop_all
 	start_with_journals
 }
 

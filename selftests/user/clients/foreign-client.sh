@@ -54,9 +54,8 @@ check "the independent client finds the new primary after the old one is killed"
 [ "$(foreign 102 get colour)" = white ]
 ok $? "a new run of the independent client reads the value after the view change"
 
-for pid in $pids; do kill "$pid" 2>/dev/null; done
-for pid in $pids; do within 60 gone "$pid" || bail "a replica does not end"; done
-pids='' port=$((port + 4))
+stop_all
+port=$((port + 4))
 rm -rf keys db.*
 new_cluster Window=16 CheckpointInterval=8 Encrypt=no	# the client has no cipher
 start_all --tentative --generation 3

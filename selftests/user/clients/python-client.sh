@@ -277,8 +277,7 @@ sed "s|$public|$(cat keys/client-101.key)|" cluster.conf >shown.conf
 start_all
 run store swap logged ranges raw arguments files threads closing sessions many cancel
 check "pbft-kv reads what the Python client stored" [ "$(kv 101 get swap)" = 2 ]
-for p in $pids; do kill "$p"; done
-for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
+stop_all
 run silence interrupt
 LD_LIBRARY_PATH=$dir run library
 

@@ -6,18 +6,6 @@
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../lib.sh"
 
-# exits STATUS TEXT COMMAND...: expect this status, and the text on stderr
-exits()
-{
-	want=$1 words=$2
-	shift 2
-	"$@" >out 2>err
-	got=$?
-	[ $got = "$want" ] && grep -q "$words" err && return 0
-	echo "# status $got, wanted $want: $(head -n 1 err)"
-	return 1
-}
-
 bench()
 {
 	"$bin/pbft-bench" -c cluster.conf --keys keys --clients 101 --warmup 0 -n 1 "$@"
@@ -66,6 +54,6 @@ ok $? "two replicas are silent: pbft-kv names them"
 printf 'a\t1\n' >table
 within 60 exits 3 "operation 1 of 1: $silent" kv 100 -t 1 -q load table
 ok $? "two replicas are silent: pbft-kv load names them"
-within 60 exits 3 "client 101: $silent" bench -t 1
+within 60 exits 3 "client 101: $silent" bench -t 1 >out
 ok $? "two replicas are silent: pbft-bench names them"
 done_testing

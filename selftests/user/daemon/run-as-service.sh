@@ -78,9 +78,7 @@ check "--exit-final: a database of another cluster gives status 3" ends 3 "$pid"
 conf=''
 start 2 --exit-final --db other.db
 check "--exit-final: an address in use, which may be temporary, gives status 1" ends 1 "$pid"
-for p in $pids; do kill "$p"; done 2>/dev/null
-for p in $pids; do within 60 gone "$p" || bail "process $p does not end"; done
-pids=''
+stop_all
 
 # ---- the installed systemd units
 mkdir -p usr etc/pbft lib run

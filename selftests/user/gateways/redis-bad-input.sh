@@ -91,9 +91,7 @@ check "pbft-redis exits on a signal" within 60 gone "$pid"
 [ ! -e redis.sock ]
 ok $? "pbft-redis removes its socket when it exits"
 
-for p in $pids; do gone "$p" || kill "$p"; done
-for p in $pids; do within 60 gone "$p"; done
-pids=''
+stop_all
 rm -rf db.* status.*
 start_all
 begin 102

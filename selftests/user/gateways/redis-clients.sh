@@ -22,11 +22,7 @@ listens() { grep -q "listening on $dir/redis.sock" gateway.log; }
 same_state()
 {
 	[ "$(field 0 checkpoint)" -gt "${1:-0}" ] || kv 101 put other 1
-	for i in 1 2 3; do
-		[ "$(field 0 checkpoint) $(field 0 checkpoint_digest)" = \
-			"$(field "$i" checkpoint) $(field "$i" checkpoint_digest)" ] || return 1
-	done
-	[ "$(field 0 checkpoint)" -gt "${1:-0}" ]
+	same_checkpoint && [ "$(field 0 checkpoint)" -gt "${1:-0}" ]
 }
 
 new_cluster

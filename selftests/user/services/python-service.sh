@@ -94,11 +94,7 @@ one_gone()
 same_state()
 {
 	kv 100 call "$1" >out 2>&1
-	[ "$(field 0 checkpoint)" -gt 8 ] || return 1
-	for i in 1 2 3; do
-		[ "$(field 0 checkpoint) $(field 0 checkpoint_digest)" = \
-			"$(field "$i" checkpoint) $(field "$i" checkpoint_digest)" ] || return 1
-	done
+	[ "$(field 0 checkpoint)" -gt 8 ] && same_checkpoint
 }
 
 new_cluster

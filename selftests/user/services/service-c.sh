@@ -24,13 +24,7 @@ call()
 # refused CLIENT OPERATION WHY: succeed if the service refuses the operation with this reason
 refused() { ! call "$1" "$2" && grep -q "refused: $3" err; }
 
-stop_all()
-{
-	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
-	pids=''
-	rm -rf db.* status.*
-}
+erase_all() { stop_all; rm -rf db.* status.*; }
 
 # does_not_start SERVICE WHY: succeed if pbftd refuses to start with this service, and prints WHY
 does_not_start()
@@ -55,7 +49,7 @@ for i in 0 1 2 3; do start $i --genesis --service ./counter.so --service-memory 
 [ "$(call 100 visits)" = 1 ] && [ "$(call 100 visits)" = 2 ] && [ "$(call 101 others)" = 1 ]
 ok $? "the counter counts"
 check "a name that is too long is refused" refused 100 "$(printf %0300d 0)" 'a key has 1 to 256 bytes'
-stop_all
+erase_all
 
 for i in 0 1 2 3; do start $i --genesis --service "$dir/ledger.so"; done
 [ "$(call 100 pay 101 50)" = 0 ] && [ "$(call 101 pay 102 20)" = 30 ] && [ "$(call 103 balance 102)" = 20 ]
@@ -77,7 +71,7 @@ one_state()
 }
 for i in 0 1 2 3; do within 60 at_least $i checkpoint 8 || bail "replica $i has no checkpoint"; done
 check "all replicas reach the same state" within 60 one_state
-stop_all
+erase_all
 
 # Write a test service. The first letter of an operation selects the action, and the rest is a key.
 cat >all.c <<-'END'
@@ -143,7 +137,7 @@ check "a service whose execute() fails logs the return value" \
 	within 60 grep -q 'all: execute() has returned 7' log.?
 check "a service whose execute() fails stops its replica" \
 	within 60 grep -q 'the service all has ended with status 1.*"x"' log.?
-stop_all
+erase_all
 
 check "pbftd reports a service file that does not exist" \
 	does_not_start ./none.so 'none.so: cannot open'

@@ -29,13 +29,7 @@ logs()
 	grep -q "$1" log.3
 }
 
-stop_all()
-{
-	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
-	pids=''
-	rm -rf db.* journal.* status.*
-}
+erase_all() { stop_all; rm -rf db.* journal.* status.*; }
 
 sed 's/+ 1)/+ 1 + (name == b"odd"))/' "$counter" >value.py
 sed 's/count]/count + (b"!" if name == b"odd" else b"")]/' "$counter" >answer.py
@@ -59,6 +53,6 @@ for wrong in value answer; do
 	fi
 	! grep -q 'this replica diverged at operation' log.0 log.1 log.2
 	ok $? "the correct replicas log no divergence"
-	stop_all
+	erase_all
 done
 done_testing

@@ -37,13 +37,7 @@ does()
 # cannot EXPRESSION [ERROR]: succeed if the expression raises ERROR, by default PermissionError
 cannot() { ! kv 100 call "$1" >out 2>err && grep -q "refused: ${2:-PermissionError}" err; }
 
-stop_all()
-{
-	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
-	pids=''
-	rm -rf db.* status.*
-}
+erase_all() { stop_all; rm -rf db.* status.*; }
 
 new_cluster
 for i in 0 1 2 3; do
@@ -122,7 +116,7 @@ check "a service cannot allocate more than --service-memory" \
 check "a service can allocate memory below its limit" does 'len(bytes(100 << 20))' 104857600
 check "a service has no capability except CAP_DAC_READ_SEARCH" does \
 	'int(open("/proc/self/status").read().split("CapEff:")[1].split()[0], 16) & ~4' 0
-stop_all
+erase_all
 
 for i in 0 1 2 3; do
 	start $i --genesis --service 'exec:python3 mine/service.py' --service-time 2min --service-read "/none:$dir/elsewhere"
@@ -134,7 +128,7 @@ service=$(pgrep -P "$pid")
 kill -9 "$pid"
 [ -n "$service" ] && within 60 gone "$service"
 ok $? "a service exits when pbftd is killed"
-stop_all
+erase_all
 # A service manager may kill a process for a system call that it does not know, such as Landlock's.
 # manager.py installs such a seccomp filter, and services must still run under it.
 cat >manager.py <<-'END'
@@ -159,7 +153,7 @@ else
 	check "a service runs where a service manager forbids Landlock" does '1+1' 2
 	check "the log reports that Landlock is not permitted" \
 		within 60 grep -q 'there is no Landlock (Operation not permitted)' log.0
-	stop_all
+	erase_all
 fi
 cat >no-jit.py <<-'END'
 	import ctypes, os, sys

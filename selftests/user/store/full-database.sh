@@ -16,15 +16,6 @@ records()
 
 running() { for p in $pids; do ! gone "$p" || return 1; done; }
 
-# Check that all replicas have executed the same batches, and have the same state.
-same_state()
-{
-	for i in 1 2 3; do
-		[ "$(field 0 checkpoint) $(field 0 checkpoint_digest)" = \
-			"$(field "$i" checkpoint) $(field "$i" checkpoint_digest)" ] || return 1
-	done
-}
-
 refused() { kv 100 put more "$(printf %060000d 1 | cut -c 1-50000)" 2>err && return 1; grep -q full err; }
 
 # run I SIZE [OPTION...]: start a replica with a journal and a store limit of SIZE
@@ -61,7 +52,7 @@ check "a key can be deleted from a full store" kv 102 del key7
 check "a key can be stored after the deletion" kv 102 put new 1
 n=0
 while [ $n -lt 8 ]; do kv 102 put new $n || bail "no answer"; n=$((n + 1)); done
-check "all replicas have the same state after the store was full" within 60 same_state
+check "all replicas have the same state after the store was full" within 60 same_checkpoint
 
 # Raise the limit on one replica after the other, while clients continue.
 turn=0
@@ -77,7 +68,7 @@ done
 larger() { kv 103 put turn again && at_least 0 state_limit 4000000 && at_least 3 state_limit 4000000; }
 check "the store limit rises once all replicas have a larger --map-size" within 60 larger
 check "1.5 MB are stored under the higher limit" kv 101 -q load table
-check "all replicas have the same state under the higher limit" within 60 same_state
+check "all replicas have the same state under the higher limit" within 60 same_checkpoint
 stop_all
 
 rm -rf db.* j.* status.*
@@ -86,7 +77,7 @@ start 3 --genesis --map-size 1M
 kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
 within 60 grep -q 'agreed on a store limit' log.0 || bail "the voters do not vote on the limit"
 check "all data is stored although one replica has a smaller --map-size" kv 101 -q load table
-done_by_all() { kv 100 put other 1 && same_state && at_least 3 state_bytes 1500000; }
+done_by_all() { kv 100 put other 1 && same_checkpoint && at_least 3 state_bytes 1500000; }
 check "the replica with the smaller --map-size reaches the same state" within 60 done_by_all
 stop_all
 

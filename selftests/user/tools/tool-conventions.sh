@@ -12,18 +12,6 @@ bench()
 	"$bin/pbft-bench" -c cluster.conf --keys keys --clients 101 --warmup 0 "$@"
 }
 
-# exits STATUS TEXT COMMAND...: expect this status, and a line on stderr that contains the text
-exits()
-{
-	want=$1 words=$2
-	shift 2
-	"$@" 2>err
-	got=$?
-	[ $got = "$want" ] && grep -q -- "$words" err && return 0
-	echo "# status $got, wanted $want: $(head -n 1 err)"
-	return 1
-}
-
 # ---- the option --version
 release=$("$bin/pbftctl" --version | sed -n 's/^pbftctl \([0-9][0-9.]*\)$/\1/p')
 [ -n "$release" ]

@@ -39,9 +39,7 @@ start_stored()
 stop_stored()
 {
 	for i in 0 1 2 3; do check "$version: journal $i was read" within 60 replayed $i; done
-	for p in $pids; do kill "$p"; done
-	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
-	pids=''
+	stop_all
 }
 
 for archive in "$USER_TEST"/selftests/released/cluster-*.tar.xz; do
