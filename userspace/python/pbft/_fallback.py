@@ -6,13 +6,16 @@ values in its own requests.
 """
 from __future__ import annotations
 
-from typing import Optional
+from dataclasses import dataclass
+from operator import index
+from typing import Callable, Generic, Optional, SupportsIndex, TypeVar
 
-from . import _structs, mvcc
+from . import _kv, _structs, mvcc
 from ._bytes import Data, to_bytes
 from ._coordinator import Coordinator, Steps
-from ._kv import Page
 from .errors import Error, Refused
+
+T = TypeVar("T")
 
 _PROBE = 5                              # timeout in seconds of the probe for the service mvcc
 _PAGE = 256                             # keys that one request lists
@@ -35,18 +38,49 @@ def check_service(owner: Coordinator, error: Exception) -> Steps[None]:
         raise error from None
 
 
-def value_of(result: mvcc.Result) -> Optional[bytes]:
-    return result.records[0].value if result.records else None
+@dataclass
+class Plan(Generic[T]):
+    """An operation in both forms. A client runs `plain`, and `steps()` if that raises `errors`."""
+    plain: Optional[Callable[[], _kv.Operation[T]]]     # None: only the service mvcc can do it
+    request: Callable[[], mvcc.Request]
+    meaning: Callable[[mvcc.Result], T]
+    errors: tuple[type[Exception], ...] = (ValueError, Refused)
+    flags: int = 0
+
+    def steps(self, owner: Coordinator, timeout: Optional[float]) -> Steps[T]:
+        return self.meaning((yield from owner.run(self.request(), timeout, self.flags)))
 
 
-def cas(key: Data, old: Optional[Data], new: Data) -> mvcc.Txn:
-    return mvcc.Txn([mvcc.version(key) == 0 if old is None else mvcc.value(key) == old],
-                    [mvcc.Put(key, new)])
+def put(key: Data, value: Data, logged: bool, lease: SupportsIndex) -> Plan[None]:
+    return Plan(None if index(lease) else lambda: _kv.put(key, value, logged),
+                lambda: mvcc.Put(key, value, lease), lambda result: None, (ValueError,))
 
 
-def page(owner: Coordinator, prefix: Data, after: Data, timeout: Optional[float]) -> Steps[Page]:
-    start, end = _structs.bounds(prefix, None, True)
-    if to_bytes(after):
-        start = max(start, to_bytes(after) + b"\0")
-    result = yield from owner.run(mvcc.Get(start, end, limit=_PAGE), timeout, _structs.NO_COUNT)
-    return [(record.key, record.value) for record in result], result.more
+def get(key: Data, revision: int) -> Plan[Optional[bytes]]:
+    return Plan(None if revision else lambda: _kv.get(key),
+                lambda: mvcc.Get(key, revision=revision),
+                lambda result: result.records[0].value if result.records else None)
+
+
+def delete(key: Data, prefix: bool) -> Plan[bool]:
+    return Plan(None if prefix else lambda: _kv.delete(key),
+                lambda: mvcc.Delete(key, prefix=prefix), lambda result: bool(result.count),
+                (ValueError,))
+
+
+def cas(key: Data, old: Optional[Data], new: Data) -> Plan[bool]:
+    def request() -> mvcc.Txn:
+        return mvcc.Txn([mvcc.version(key) == 0 if old is None else mvcc.value(key) == old],
+                        [mvcc.Put(key, new)])
+    return Plan(lambda: _kv.cas(key, old, new), request, bool)
+
+
+def page(prefix: Data, after: Data) -> Plan[_kv.Page]:
+    def request() -> mvcc.Get:
+        start, end = _structs.bounds(prefix, None, True)
+        if to_bytes(after):
+            start = max(start, to_bytes(after) + b"\0")
+        return mvcc.Get(start, end, limit=_PAGE)
+    return Plan(lambda: _kv.page(prefix, after), request,
+                lambda result: ([(record.key, record.value) for record in result], result.more),
+                flags=_structs.NO_COUNT)

@@ -19,8 +19,8 @@ from ._library import NEVER
 from ._session import Answer, Path, Request, Session, Way, check_timeout, result_of
 from ._structs import bounds
 from .aio_handles import AsyncLease, AsyncLock, AsyncWatch
-from .errors import Canceled, Error, Refused, Timeout
-from .mvcc import Comparison, Delete, Get, LeaseStatus, Put, Record, Result, Txn
+from .errors import Canceled, Error, Timeout
+from .mvcc import Comparison, Get, LeaseStatus, Record, Result, Txn
 from .mvcc import Request as MvccRequest
 
 T = TypeVar("T")
@@ -119,52 +119,32 @@ class AsyncClient:
 
         With a lease of the service mvcc, the key is deleted when the lease ends.
         """
-        if not index(lease):
-            try:
-                return await self._run(_kv.put(key, value, logged))
-            except ValueError as error:
-                await self._check_service(error)
-        await self._request(Put(key, value, lease))
-        return None
+        await self._either(_fallback.put(key, value, logged, lease))
 
     async def get(self, key: Data, *, revision: int = 0) -> Optional[bytes]:
         """Return the key's value, or None if it is absent. `revision` needs the service mvcc."""
-        if not revision:
-            try:
-                return await self._run(_kv.get(key))
-            except (ValueError, Refused) as error:
-                await self._check_service(error)
-        return _fallback.value_of(await self._request(Get(key, revision=revision)))
+        return await self._either(_fallback.get(key, revision))
 
     async def delete(self, key: Data, *, prefix: bool = False) -> bool:
         """Delete a key, and return whether anything was deleted.
 
         With prefix=True, which needs the service mvcc, delete all keys that begin with `key`.
         """
-        if not prefix:
-            try:
-                return await self._run(_kv.delete(key))
-            except ValueError as error:
-                await self._check_service(error)
-        return bool((await self._request(Delete(key, prefix=prefix))).count)
+        return await self._either(_fallback.delete(key, prefix))
 
     async def cas(self, key: Data, old: Optional[Data], new: Data) -> bool:
         """Store `new` if the key's value is `old`, or if `old` is None and the key does not exist.
 
         Return whether `new` was stored.
         """
-        try:
-            return await self._run(_kv.cas(key, old, new))
-        except (ValueError, Refused) as error:
-            await self._check_service(error)
-        return bool(await self._request(_fallback.cas(key, old, new)))
+        return await self._either(_fallback.cas(key, old, new))
 
     async def list(self, prefix: Data = b"",
                    after: Data = b"") -> AsyncIterator[tuple[bytes, bytes]]:
         """Iterate over keys and values with `async for`: see Client.list."""
         more = True
         while more:
-            records, more = await self._page(prefix, after)
+            records, more = await self._either(_fallback.page(prefix, after))
             for record in records:
                 yield record
             if records:
@@ -238,12 +218,13 @@ class AsyncClient:
 
     # ---- internals
 
-    async def _page(self, prefix: Data, after: Data) -> _kv.Page:
-        try:
-            return await self._run(_kv.page(prefix, after))
-        except (ValueError, Refused) as error:
-            await self._check_service(error)
-        return await self._drive(lambda owner: _fallback.page(owner, prefix, after, self.timeout))
+    async def _either(self, plan: _fallback.Plan[T]) -> T:
+        if plan.plain:
+            try:
+                return await self._run(plan.plain())
+            except plan.errors as error:
+                await self._check_service(error)
+        return await self._drive(lambda owner: plan.steps(owner, self.timeout))
 
     async def _check_service(self, error: Exception) -> None:
         await self._drive(lambda owner: _fallback.check_service(owner, error))

@@ -20,9 +20,9 @@ from ._coordinator import Coordinator, Steps, Subscription, WatchState, deadline
 from ._library import NEVER
 from ._session import Answer, Path, Request, Session, Way, check_timeout, result_of
 from ._structs import bounds
-from .errors import Canceled, Refused, Timeout
+from .errors import Canceled, Timeout
 from .handles import Lease, Lock, Watch
-from .mvcc import Comparison, Delete, Get, LeaseStatus, Put, Record, Result, Txn
+from .mvcc import Comparison, Get, LeaseStatus, Record, Result, Txn
 from .mvcc import Request as MvccRequest
 
 T = TypeVar("T")
@@ -111,45 +111,25 @@ class Client:
 
         With a lease of the service mvcc, the key is deleted when the lease ends.
         """
-        if not index(lease):
-            try:
-                return self._run(_kv.put(key, value, logged))
-            except ValueError as error:
-                self._check_service(error)
-        self._request(Put(key, value, lease))
-        return None
+        self._either(_fallback.put(key, value, logged, lease))
 
     def get(self, key: Data, *, revision: int = 0) -> Optional[bytes]:
         """Return the key's value, or None if it is absent. `revision` needs the service mvcc."""
-        if not revision:
-            try:
-                return self._run(_kv.get(key))
-            except (ValueError, Refused) as error:
-                self._check_service(error)
-        return _fallback.value_of(self._request(Get(key, revision=revision)))
+        return self._either(_fallback.get(key, revision))
 
     def delete(self, key: Data, *, prefix: bool = False) -> bool:
         """Delete a key, and return whether anything was deleted.
 
         With prefix=True, which needs the service mvcc, delete all keys that begin with `key`.
         """
-        if not prefix:
-            try:
-                return self._run(_kv.delete(key))
-            except ValueError as error:
-                self._check_service(error)
-        return bool(self._request(Delete(key, prefix=prefix)).count)
+        return self._either(_fallback.delete(key, prefix))
 
     def cas(self, key: Data, old: Optional[Data], new: Data) -> bool:
         """Store `new` if the key's value is `old`, or if `old` is None and the key does not exist.
 
         Return whether `new` was stored.
         """
-        try:
-            return self._run(_kv.cas(key, old, new))
-        except (ValueError, Refused) as error:
-            self._check_service(error)
-        return bool(self._request(_fallback.cas(key, old, new)))
+        return self._either(_fallback.cas(key, old, new))
 
     def list(self, prefix: Data = b"", after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
         """Iterate in key order over the records with this key prefix and a key above `after`.
@@ -158,7 +138,7 @@ class Client:
         """
         more = True
         while more:
-            records, more = self._page(prefix, after)
+            records, more = self._either(_fallback.page(prefix, after))
             yield from records
             if records:
                 after = records[-1][0]
@@ -235,12 +215,13 @@ class Client:
 
     # ---- internals
 
-    def _page(self, prefix: Data, after: Data) -> _kv.Page:
-        try:
-            return self._run(_kv.page(prefix, after))
-        except (ValueError, Refused) as error:
-            self._check_service(error)
-        return self._drive(lambda owner: _fallback.page(owner, prefix, after, self.timeout))
+    def _either(self, plan: _fallback.Plan[T]) -> T:
+        if plan.plain:
+            try:
+                return self._run(plan.plain())
+            except plan.errors as error:
+                self._check_service(error)
+        return self._drive(lambda owner: plan.steps(owner, self.timeout))
 
     def _check_service(self, error: Exception) -> None:
         self._drive(lambda owner: _fallback.check_service(owner, error))
