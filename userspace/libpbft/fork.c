@@ -106,3 +106,8 @@ bool pbft_transport_claim(struct pbft_transport *t)
 {
 	return claim(&t->guard) || reopen(t);
 }
+
+bool pbft_transport_owns_ids(const struct pbft_transport *t)
+{
+	return t->opener == getpid() && *t->guard.shared_uses == t->guard.uses;
+}

@@ -89,14 +89,11 @@ void pbft_subclient_release(struct pbft_client *c)
 
 /*
  * Return the lease on the client's id, so that a process on another machine need not wait for it to
- * expire. After fork() only the process that opened the transport does so, and only if no other
- * process has used the transport since.
+ * expire.
  */
 void pbft_subclient_end(struct pbft_client *c)
 {
-	const struct pbft_transport *t = c->transport;
-
-	if (c->sub.locked && t->opener == getpid() && *t->guard.shared_uses == t->guard.uses)
+	if (c->sub.locked && pbft_transport_owns_ids(c->transport))
 		pbft_client_last_hello(c);
 }
 

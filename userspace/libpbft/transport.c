@@ -340,13 +340,11 @@ void pbft_transport_detach(struct pbft_client *c)
 	list_del_init(&c->active);
 	/*
 	 * If this was the last client of a closed transport, free the transport. Otherwise release
-	 * the file lock that reserves the client's id on this machine (subclient.c). Parent and
-	 * child share the lock after fork(), so release it only if this process both opened the
-	 * transport and was the last to use it.
+	 * the file lock that reserves the client's id on this machine (subclient.c).
 	 */
 	if (!--t->count && t->closing)
 		free_transport(t);
-	else if (t->opener == getpid() && *t->guard.shared_uses == t->guard.uses)
+	else if (pbft_transport_owns_ids(t))
 		pbft_subclient_release(c);
 }
 

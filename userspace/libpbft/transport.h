@@ -137,6 +137,11 @@ void pbft_fork_guard_free(struct fork_guard *g);
  * creates a new socket and new sessions. Return false if that fails.
  */
 bool pbft_transport_claim(struct pbft_transport *t);
+/*
+ * May this process give up the clients' ids? Parent and child share them after fork(), so only the
+ * process that opened the transport may, and only if no other has used it since.
+ */
+bool pbft_transport_owns_ids(const struct pbft_transport *t);
 
 /* transport.c */
 /* Like pbft_transport_open(), but @flags may also contain PBFT_TRANSPORT_SINGLE. */
