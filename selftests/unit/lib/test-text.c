@@ -99,6 +99,8 @@ static bool plain(const char *text, const char *want)
 	return !strcmp(copy, want);
 }
 
+#define is_utf8(text, strict)	pbft_text_is_utf8((const u8 *)(text), sizeof(text) - 1, strict)
+
 static void test_plain(void)
 {
 	ok(plain("a\r\nb\rc\n", "a\nb\nc\n"), "all line ends become LF");
@@ -111,8 +113,11 @@ static void test_plain(void)
 	ok(pbft_text_non_ascii("ab\342\200\234", 5) == 0x201c &&
 		   !pbft_text_non_ascii("ab\342", 2) && pbft_text_non_ascii("\342\200", 2) == 0xe2,
 	   "the first non-ASCII character of a text is found");
-	ok(pbft_text_is_utf8((u8 *)"a\303\251", 3) && !pbft_text_is_utf8((u8 *)"a\351z", 3) &&
-	   !pbft_text_is_utf8((u8 *)"\300\200", 2), "valid UTF-8 is distinguished from invalid");
+	ok(is_utf8("a\303\251", false) && !is_utf8("a\351z", false) && !is_utf8("\300\200", false),
+	   "valid UTF-8 is distinguished from invalid");
+	ok(is_utf8("\355\240\200", false) && !is_utf8("\355\240\200", true) &&
+	   !is_utf8("\364\220\200\200", true) && !is_utf8("\370\220\200\200", true) &&
+	   is_utf8("\364\217\277\277", true), "strict UTF-8 has no surrogates, and ends at U+10FFFF");
 }
 
 static bool trims(const char *text, const char *want)

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /* JSON output. */
 #include <errno.h>
-#include <locale.h>
 #include <stdlib.h>
 #include <string.h>
-#include <wchar.h>
 
 #include "lib/util/escape.h"
+#include "lib/util/text.h"
 #include "cli.h"
 #include "output.h"
 
@@ -46,35 +45,11 @@ void hex_text(char *out, const u8 *bytes, size_t len)
 	out[2 * len] = 0;
 }
 
-/*
- * Return how many leading bytes are valid UTF-8. If the system has no UTF-8 locale, count only
- * ASCII as valid.
- */
-static size_t text_length(const char *bytes, size_t len)
-{
-	static locale_t utf8;
-	mbstate_t state = { 0 };
-	size_t at = 0, n;
-	locale_t was;
-	wchar_t c;
-
-	if (!utf8)
-		utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL);
-	was = uselocale(utf8);
-	for (; at < len; at += n ?: 1) {
-		n = mbrtowc(&c, bytes + at, len - at, &state);
-		if (n > len - at || c > (utf8 ? 0x10ffff : 0x7f))
-			break;
-	}
-	uselocale(was);
-	return at;
-}
-
 void put_bytes(struct json_object *o, const char *key, const void *bytes, size_t len)
 {
 	char name[32], *hex;
 
-	if (text_length(bytes, len) == len) {
+	if (pbft_text_is_utf8(bytes, len, true)) {
 		put_json(o, key, json_object_new_string_len(len ? bytes : "", len));
 		return;
 	}
@@ -100,10 +75,7 @@ static void print_to(FILE *f, struct json_object *o, int flags)
 void print_json_line(struct json_object *o)
 {
 	print_to(stdout, o, 0);
-	/*
-	 * If a write has failed, save its errno now, because validating the next line's text can
-	 * change errno.
-	 */
+	/* If a write has failed, save its errno now, before other calls change it. */
 	pbft_output_ok();
 }
 

@@ -230,13 +230,16 @@ bool pbft_text_trim(const u8 **text, u32 *len)
 	return *len != before;
 }
 
-bool pbft_text_is_utf8(const u8 *data, size_t len)
+bool pbft_text_is_utf8(const u8 *data, size_t len, bool strict)
 {
 	size_t i, n;
 
 	for (i = 0; i < len; i += n) {
-		pbft_text_char(data + i, len - i, &n);
+		const u32 c = pbft_text_char(data + i, len - i, &n);
+
 		if (n == 1 && data[i] >= 0x80)
+			return false;
+		if (strict && (data[i] > 0xf4 || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff)))
 			return false;
 	}
 	return true;

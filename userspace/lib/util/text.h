@@ -39,7 +39,8 @@ void pbft_text_normalize(char *text);
 bool pbft_text_trim(const u8 **text, u32 *len);
 /* Decode the character at @p and set *@len to its length. An invalid byte counts as a character. */
 u32 pbft_text_char(const u8 *p, size_t left, size_t *len);
-bool pbft_text_is_utf8(const u8 *data, size_t len);
+/* With @strict, which JSON output needs, surrogates and values above U+10FFFF are invalid too. */
+bool pbft_text_is_utf8(const u8 *data, size_t len, bool strict);
 /* Return the code point of the first non-ASCII character in the @len bytes of @text, or 0. */
 u32 pbft_text_non_ascii(const char *text, size_t len);
 

@@ -161,7 +161,8 @@ static void count_warnings(struct warnings *d, const struct record *v, bool firs
 	d->tabs += !!memchr(v->value, '\t', v->vlen);
 	d->bare += !v->vlen;
 	d->first_bare |= first && !v->vlen;
-	d->foreign += !pbft_text_is_utf8(v->key, v->klen) || !pbft_text_is_utf8(v->value, v->vlen);
+	d->foreign += !pbft_text_is_utf8(v->key, v->klen, false) ||
+		      !pbft_text_is_utf8(v->value, v->vlen, false);
 }
 
 static void report_warnings(const struct records *r, const struct warnings *d)

@@ -158,7 +158,7 @@ static enum next parse_line(struct records *r, const u8 *line, u32 len, struct r
 		return malformed(r, "cannot be read: out of memory");
 	json_tokener_set_flags(parser, JSON_TOKENER_STRICT);
 	o = json_tokener_parse_ex(parser, (const char *)line, len);
-	if (!pbft_text_is_utf8(line, len) && !r->pass.unterminated)
+	if (!pbft_text_is_utf8(line, len, false) && !r->pass.unterminated)
 		next = malformed(r, "is not UTF-8: save the file as UTF-8");
 	else if (!json_object_is_type(o, json_type_object) ||
 		 json_tokener_get_parse_end(parser) != len)
