@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "text.h"
 #include "file.h"
 
@@ -92,33 +93,93 @@ static int inherit(int fd, const char *path)
 	return fchmod(fd, old.st_mode & 0777) ? -errno : 0;
 }
 
-static int replace(const char *path, const void *data, size_t len, bool durably)
+/* Give the open file a temporary name, or create one with @mode if none is open. */
+static int name_temp(struct pbft_new_file *f, mode_t mode)
 {
-	char temp[PATH_MAX];
-	ssize_t n;
-	int fd, rc;
+	char self[32];
+	int rc = -EEXIST;
 
-	if (snprintf(temp, sizeof(temp), "%s.XXXXXX", path) >= (int)sizeof(temp))
-		return -ENAMETOOLONG;
-	fd = mkostemp(temp, O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	n = write(fd, data, len);
-	rc = n < 0 ? -errno : (size_t)n < len ? -ENOSPC : inherit(fd, path);
-	if (!rc && ((durably && fsync(fd)) || rename(temp, path)))
-		rc = -errno;
-	close(fd);
+	snprintf(self, sizeof(self), "/proc/self/fd/%d", f->fd);
+	for (u32 n = now_ns(); rc == -EEXIST; n++) {
+		if (snprintf(f->temp, PATH_MAX, "%s.%06x", f->path, n & 0xffffff) >= PATH_MAX) {
+			rc = -ENAMETOOLONG;
+		} else if (f->fd >= 0) {
+			rc = linkat(AT_FDCWD, self, AT_FDCWD, f->temp, AT_SYMLINK_FOLLOW) ? -errno : 0;
+		} else {
+			f->fd = open(f->temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+			rc = f->fd < 0 ? -errno : 0;
+		}
+	}
 	if (rc)
-		unlink(temp);
+		f->temp[0] = 0;
+	return rc;
+}
+
+int pbft_file_create(struct pbft_new_file *f, const char *path, mode_t mode, int flags)
+{
+	*f = (struct pbft_new_file){ .fd = -1, .flags = flags, .path = path };
+	if (flags & PBFT_FILE_UNNAMED && !access("/proc/self/fd", X_OK))
+		f->fd = open(dirname(strdupa(path)), O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
+	return f->fd < 0 ? name_temp(f, mode) : 0;
+}
+
+int pbft_file_commit(struct pbft_new_file *f)
+{
+	int rc = f->temp[0] ? 0 : name_temp(f, 0);
+
+	if (rc)
+		return rc;
+	if (!(f->flags & PBFT_FILE_EXCL))
+		rc = rename(f->temp, f->path);
+	else if (!link(f->temp, f->path))
+		return 0;
+	else if (errno == EPERM || errno == EOPNOTSUPP)	/* the file system has no hard links */
+		rc = renameat2(AT_FDCWD, f->temp, AT_FDCWD, f->path, RENAME_NOREPLACE);
+	else
+		rc = -1;
+	if (rc)
+		return -errno;
+	f->temp[0] = 0;
+	return 0;
+}
+
+void pbft_file_close(struct pbft_new_file *f)
+{
+	if (f->temp[0])
+		unlink(f->temp);
+	if (f->fd >= 0)
+		close(f->fd);
+}
+
+static int fill(const struct pbft_new_file *f, const void *data, size_t len, mode_t mode)
+{
+	const ssize_t n = write(f->fd, data, len);
+	int rc = n < 0 ? -errno : (size_t)n < len ? -ENOSPC : 0;
+
+	if (!rc && f->flags & PBFT_FILE_INHERIT)
+		rc = inherit(f->fd, f->path);
+	if (!rc && f->flags & PBFT_FILE_NO_UMASK && fchmod(f->fd, mode))
+		rc = -errno;
+	return !rc && f->flags & PBFT_FILE_SYNC && fsync(f->fd) ? -errno : rc;
+}
+
+int pbft_file_write(const char *path, const void *data, size_t len, mode_t mode, int flags)
+{
+	struct pbft_new_file f;
+	const int rc = pbft_file_create(&f, path, mode, flags) ?: fill(&f, data, len, mode) ?:
+		       pbft_file_commit(&f);
+
+	pbft_file_close(&f);
 	return rc;
 }
 
 int pbft_file_replace(const char *path, const void *data, size_t len)
 {
-	return replace(path, data, len, true) ?: pbft_file_sync_name(path);
+	return pbft_file_write(path, data, len, 0600, PBFT_FILE_INHERIT | PBFT_FILE_SYNC) ?:
+	       pbft_file_sync_name(path);
 }
 
 int pbft_file_replace_nosync(const char *path, const void *data, size_t len)
 {
-	return replace(path, data, len, false);
+	return pbft_file_write(path, data, len, 0600, PBFT_FILE_INHERIT);
 }

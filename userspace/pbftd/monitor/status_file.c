@@ -6,8 +6,9 @@
 #include <errno.h>
 #include <json-c/json.h>
 #include <stdio.h>
-#include <unistd.h>
+#include <stdlib.h>
 #include "lib/status/json.h"
+#include "lib/util/file.h"
 #include "lib/log/log.h"
 #include "pbftd/app/app.h"
 #include "pbftd/config/options.h"
@@ -65,32 +66,17 @@ static struct json_object *file_json(struct pbft_backend *b, const struct pbft_a
 static int pbft_status_write(const char *path, struct pbft_backend *b, const struct pbft_app *app)
 {
 	struct json_object *o = file_json(b, app);
-	char tmp[4096];
-	int rc = 0;
-	FILE *f;
+	const char *json = o ? json_object_to_json_string_ext(o, JSON_C_TO_STRING_PRETTY |
+			   JSON_C_TO_STRING_SPACED | JSON_C_TO_STRING_NOSLASHESCAPE) : NULL;
+	char *text;
+	const int len = json ? asprintf(&text, "%s\n", json) : -1;
+	int rc;
 
-	if (!o)
-		return -ENOMEM;
-	if (snprintf(tmp, sizeof(tmp), "%s.new", path) >= (int)sizeof(tmp)) {
-		json_object_put(o);
-		return -ENAMETOOLONG;
-	}
-	f = fopen(tmp, "we");
-	if (!f) {
-		json_object_put(o);
-		return -errno;
-	}
-	if (fprintf(f, "%s\n", json_object_to_json_string_ext(o,
-		    JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED |
-		    JSON_C_TO_STRING_NOSLASHESCAPE)) < 0 || fflush(f))
-		rc = -errno;
-	if (fclose(f) && !rc)
-		rc = -errno;
-	if (!rc && rename(tmp, path))
-		rc = -errno;
-	if (rc)
-		unlink(tmp);
 	json_object_put(o);
+	if (len < 0)
+		return -ENOMEM;
+	rc = pbft_file_write(path, text, len, 0666, PBFT_FILE_UNNAMED);
+	free(text);
 	return rc;
 }
 

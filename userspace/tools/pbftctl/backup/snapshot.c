@@ -5,10 +5,11 @@
 #include <pbft/client.h>
 #include <signal.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "database.h"
-#include "output_file.h"
+#include "lib/util/file.h"
 #include "snapshot/attest.h"
 #include "store/offline.h"
 
@@ -97,12 +98,42 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirme
 
 /* ---- save ------------------------------------------------------------------------------ */
 
+struct output_file {
+	const char *path;
+	char target[PATH_MAX];		/* @path, with a symbolic link resolved */
+	struct pbft_new_file file;	/* has no path for the standard output, a pipe or a device */
+};
+
+static int output_open(struct output_file *out, const char *path)
+{
+	const bool piped = !strcmp(path, "-");
+	struct stat sb;
+
+	*out = (struct output_file){ .path = path, .file.fd = -1 };
+	if (piped || (!stat(path, &sb) && !S_ISREG(sb.st_mode))) {
+		out->file.fd = piped ? dup(STDOUT_FILENO) : open(path, O_WRONLY | O_CLOEXEC);
+		return out->file.fd < 0 ? -errno : 0;
+	}
+	/* rename() would replace a symbolic link, so resolve it. A dangling link is an error. */
+	if (!lstat(path, &sb) && S_ISLNK(sb.st_mode))
+		path = realpath(path, out->target);
+	return path ? pbft_file_create(&out->file, path, 0600, PBFT_FILE_UNNAMED) : -errno;
+}
+
+static int output_commit(struct pbft_new_file *f)
+{
+	/* Ignore the errors of pipes and of devices that cannot be synced. */
+	if (fsync(f->fd) && errno != EINVAL && errno != EROFS)
+		return -errno;
+	return f->path ? pbft_file_commit(f) ?: pbft_file_sync_name(f->path) : 0;
+}
+
 static int write_snapshot(struct database *db, struct pbft_store *st, bool checkpoint,
 			  struct output_file *out)
 {
 	const bool piped = !strcmp(out->path, "-");
 	const struct pbft_snap_file f = {
-		out->fd, piped ? "the standard output" : out->path, progress_record,
+		out->file.fd, piped ? "the standard output" : out->path, progress_record,
 	};
 	struct pbft_snap_info info;
 	char err[PBFT_ERR_MAX];
@@ -114,10 +145,10 @@ static int write_snapshot(struct database *db, struct pbft_store *st, bool check
 	progress_begin("saving");
 	if (pbft_snap_save(st, checkpoint ? st->snapshots[st->n_snapshots - 1] : NULL, &f, &info, err))
 		return failed(db->cmd, "%s", err);
-	rc = output_commit(out);
+	rc = output_commit(&out->file);
 	if (rc)
 		return failed(db->cmd, "%s cannot be written: %s", f.name, strerror(-rc));
-	print_info(out->temp[0] ? stdout : stderr, &info, CONFIRMED_NOTHING);
+	print_info(out->file.path ? stdout : stderr, &info, CONFIRMED_NOTHING);
 	return 0;
 }
 
@@ -172,11 +203,11 @@ static int run_save(const struct command *cmd, int argc, char **argv)
 	rc = output_open(&out, pos[1]);
 	if (rc)
 		rc = failed(cmd, "%s: %s", pos[1], strerror(-rc));
-	else if (isatty(out.fd))
+	else if (isatty(out.file.fd))
 		rc = usage_error(cmd, "a snapshot is binary, and is not written to a terminal");
 	else
 		rc = save(&db, &out, last, deadline);
-	output_close(&out);
+	pbft_file_close(&out.file);
 	return rc;
 }
 

@@ -5,7 +5,6 @@
  * instead, and writes the file by hand.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,6 +14,7 @@
 #include <unistd.h>
 
 #include "lib/cli/output.h"
+#include "lib/util/file.h"
 #include "new_cluster.h"
 
 struct node_key {
@@ -208,41 +208,13 @@ static void remove_keys(const struct genconf *g)
 		rmdir(g->dir);
 }
 
-/*
- * Write the cluster file to @fd, which is open on the temporary file @path. Then give the file its
- * final name, g->output. Return 0 or errno.
- */
-static int fill_and_name(const struct genconf *g, int fd, const char *path)
-{
-	/* A short write does not set errno, so preset the error to report. */
-	errno = ENOSPC;
-	if (write(fd, g->text, g->len) != (ssize_t)g->len || fchmod(fd, 0644) || fsync(fd))
-		return errno;
-	if (g->force)
-		return rename(path, g->output) ? errno : 0;
-	if (!link(path, g->output))
-		return 0;
-	if (errno != EPERM && errno != EOPNOTSUPP)
-		return errno;
-	/* link() has failed because the file system has no hard links, so rename instead. */
-	return renameat2(AT_FDCWD, path, AT_FDCWD, g->output, RENAME_NOREPLACE) ? errno : 0;
-}
-
 /* Write the file atomically. An existing file is replaced only with --force. */
 static int write_file(const struct genconf *g)
 {
-	char path[4096];
-	int fd, rc;
+	const int flags = PBFT_FILE_SYNC | PBFT_FILE_NO_UMASK | (g->force ? 0 : PBFT_FILE_EXCL);
+	const int rc = pbft_file_write(g->output, g->text, g->len, 0644, flags);
 
-	if (snprintf(path, sizeof(path), "%s.XXXXXX", g->output) >= (int)sizeof(path))
-		return failed(g->cmd, "%s: the path is too long", g->output);
-	fd = mkstemp(path);
-	if (fd < 0)
-		return failed(g->cmd, "%s: %s", g->output, strerror(errno));
-	rc = fill_and_name(g, fd, path);
-	close(fd);
-	unlink(path);
-	return rc ? failed(g->cmd, "%s: %s", g->output, strerror(rc)) : 0;
+	return rc ? failed(g->cmd, "%s: %s", g->output, strerror(-rc)) : 0;
 }
 
 static int write_text(const struct genconf *g)
