@@ -84,8 +84,7 @@ static void check_file(const char *text)
 static void check_values(const char *text)
 {
 	char addr_text[PBFT_ENDPOINT_TEXT_LEN], time_text[PBFT_TIME_TEXT_LEN];
-	struct sockaddr_storage addr, addr2;
-	socklen_t len, len2;
+	struct pbft_node node, again;
 	u64 v, w;
 
 	if (pbft_time_from_text(&v, text)) {
@@ -99,13 +98,14 @@ static void check_values(const char *text)
 		snprintf(time_text, sizeof(time_text), "%llu", (unsigned long long)v);
 		fuzz_check(!strcmp(time_text, text), "'%s' is read as '%s'", text, time_text);
 	}
-	if (!pbft_endpoint_from_text(&addr, &len, text)) {
-		fuzz_check(addr.ss_family == AF_INET ? len == sizeof(struct sockaddr_in) :
-			   addr.ss_family == AF_INET6 && len == sizeof(struct sockaddr_in6),
-			   "'%s': family %u, %u bytes", text, addr.ss_family, len);
-		pbft_endpoint_to_text(addr_text, &addr);
-		fuzz_check(!pbft_endpoint_from_text(&addr2, &len2, addr_text) &&
-			   len == len2 && !memcmp(&addr, &addr2, len),
+	if (!pbft_node_set_endpoint(&node, text)) {
+		const u32 family = node.endpoint.ss_family, len = node.endpoint_len;
+
+		fuzz_check(family == AF_INET ? len == sizeof(struct sockaddr_in) :
+			   family == AF_INET6 && len == sizeof(struct sockaddr_in6),
+			   "'%s': family %u, %u bytes", text, family, len);
+		pbft_node_endpoint(addr_text, &node);
+		fuzz_check(!pbft_node_set_endpoint(&again, addr_text) && pbft_same_endpoint(&node, &again),
 			   "'%s' prints as '%s'", text, addr_text);
 	}
 }

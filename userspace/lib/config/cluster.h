@@ -289,12 +289,7 @@ bool pbft_address_is_wildcard(const struct sockaddr_storage *addr);
 bool pbft_address_is_unicast(const struct sockaddr_storage *addr);
 /* Does a socket that is bound to @a receive what is sent to @b? */
 bool pbft_address_covers(const struct sockaddr_storage *a, const struct sockaddr_storage *b);
-/* Parse a numeric ADDRESS[:PORT], which may be a wildcard. The port is 0 if it is omitted. */
-bool pbft_listen_from_text(struct sockaddr_storage *addr, const char *text);
 
-/* Parse "10.0.0.1:7000" or "[fd00::1]:7000", numeric only. Return NULL, or an error message. */
-const char *pbft_endpoint_from_text(struct sockaddr_storage *addr,
-				    socklen_t *len, const char *text);
 /* Format @addr. An address that the kernel reports may have a scope: "[fe80::1%eth0]:7000". */
 void pbft_endpoint_to_text(char text[PBFT_ENDPOINT_TEXT_LEN],
 			   const struct sockaddr_storage *addr);

@@ -153,34 +153,6 @@ const char *pbft_node_set_endpoint(struct pbft_node *node, const char *text)
 	return wrong;
 }
 
-const char *pbft_endpoint_from_text(struct sockaddr_storage *addr, socklen_t *len, const char *text)
-{
-	struct pbft_node node;
-	const char *wrong = split(&node, text) ?: parse_unicast(&node.endpoint, node.host);
-
-	if (wrong)
-		return wrong;
-	*addr = node.endpoint;
-	*len = node.endpoint_len;
-	return NULL;
-}
-
-bool pbft_listen_from_text(struct sockaddr_storage *addr, const char *text)
-{
-	const char *colon = strrchr(text, ':');
-	const bool has_port = colon && !strchr(colon, ']');
-	char whole[PBFT_ENDPOINT_TEXT_LEN];
-	struct pbft_node node;
-
-	snprintf(whole, sizeof(whole), "%s%s", text, has_port ? "" : ":1");
-	if (split(&node, whole) || parse_numeric(&node.endpoint, node.host))
-		return false;
-	*addr = node.endpoint;
-	if (!has_port)
-		pbft_address_set_port(addr, 0);
-	return pbft_address_is_wildcard(addr) || pbft_address_is_unicast(addr);
-}
-
 bool pbft_same_endpoint(const struct pbft_node *a, const struct pbft_node *b)
 {
 	return !strcmp(a->host, b->host) && a->endpoint_len == b->endpoint_len &&
