@@ -47,9 +47,9 @@ static bool parses_to(const char *data, size_t len, const char *want)
 
 	for (piece = 1; good && piece <= len; piece += piece / 8 + 1) {
 		parse(data, len, piece, &out);
-		good = !strcmp((char *)out.b, want);
+		good = !strcmp((char *)out.data, want);
 		if (!good)
-			diag("pieces of %zu bytes: \"%.200s\"", piece, (char *)out.b);
+			diag("pieces of %zu bytes: \"%.200s\"", piece, (char *)out.data);
 	}
 	buf_free(&out);
 	return good;

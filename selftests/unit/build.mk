@@ -18,7 +18,7 @@ $(eval $(call archive,$(B)/lib/testing.a,$(call objects,$(testing-src))))
 
 # The code of tools and gateways is in no archive, so a test of it names the sources.
 unit-ctl-src += $(call c-files,userspace/tools/pbftctl)
-unit-redis-resp-src += userspace/gateway/redis/resp.c $(wildcard userspace/gateway/common/buf.c)
+unit-redis-resp-src += userspace/gateway/redis/resp.c
 unit-library-lib = $(public)
 
 .PHONY: core-units

@@ -9,7 +9,7 @@
 static inline int test_encode(struct pbft_store *st, const struct pbft_view *v, u32 page, bool index,
 			      u8 **out, u64 *len)
 {
-	struct pbft_bytes o = { 0 };
+	struct buf o = { 0 };
 	struct pbft_leaf_walk w;
 	int ret = pbft_walk_start(st, v, page, &w);
 
@@ -22,10 +22,10 @@ static inline int test_encode(struct pbft_store *st, const struct pbft_view *v, 
 	}
 	pbft_walk_end(&w);
 	if (ret) {
-		free(o.buf);
+		free(o.data);
 		return ret;
 	}
-	*out = o.buf;
+	*out = o.data;
 	*len = o.len;
 	return 0;
 }

@@ -255,7 +255,7 @@ struct slot *pbft_client_new_request(struct pbft_client *c, enum slot_kind kind,
 
 	/* If we are called from a callback, queued datagrams may still point into this slot. */
 	pbft_client_flush_slot(c, s);
-	if (!bytes_reserve(&s->msg, sizeof(struct pbft_request) + len + c->n * PBFT_MAC_LEN))
+	if (!buf_reserve(&s->msg, sizeof(struct pbft_request) + len + c->n * PBFT_MAC_LEN))
 		return NULL;
 	s->t = c->next_t++;
 	s->kind = kind;

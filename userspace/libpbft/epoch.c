@@ -16,9 +16,9 @@ static bool grow_messages(struct pbft_client *c, u32 n)
 	 * completed requests that pbft_client_result() may resend.
 	 */
 	for (u32 i = 0; i < PBFT_CLIENT_WINDOW; i++) {
-		struct bytes *msg = &c->slots[i].msg;
+		struct buf *msg = &c->slots[i].msg;
 
-		if (msg->data && !bytes_reserve(msg, msg->len + n * PBFT_MAC_LEN))
+		if (msg->data && !buf_reserve(msg, msg->len + n * PBFT_MAC_LEN))
 			return false;
 	}
 	return true;

@@ -41,7 +41,7 @@ static int assign_slot(struct pbft_client *c)
 	const u32 first = index_of(k->first_queued);
 	const u64 parts = pack_queued(c);
 	const bool packed = hweight64(parts) > 1;
-	const struct bytes *op = packed ? &k->scratch : &k->ordered.part[first].op;
+	const struct buf *op = packed ? &k->scratch : &k->ordered.part[first].op;
 	struct slot *s = pbft_client_new_request(c, packed ? SLOT_PACKED : SLOT_OPERATION, op->data,
 						 op->len);
 

@@ -13,7 +13,7 @@
 /* One operation that waits in struct packer to be sent in a single request with others. */
 struct part {
 	struct callback callback;
-	struct bytes op;
+	struct buf op;
 	/*
 	 * Digest of the operation's result, if the result was too large for the reply and must be
 	 * fetched separately.
@@ -32,7 +32,7 @@ struct parts {
 
 struct packer {
 	u64 expires;		/* no operation in the packer times out before this */
-	struct bytes scratch;	/* for building a packed operation */
+	struct buf scratch;	/* for building a packed operation */
 
 	/* Ordered operation number n is stored at index n % PBFT_PACKED_MAX. */
 	struct parts ordered;

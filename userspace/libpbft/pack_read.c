@@ -49,7 +49,7 @@ static void assign_slot(struct pbft_client *c, struct slot *s)
 	const u32 first = __ffs64(k->alone ?: k->queued);
 	const u64 parts = pack_queued(c);
 	const bool packed = hweight64(parts) > 1;
-	const struct bytes *op = packed ? &k->scratch : &k->reads.part[first].op;
+	const struct buf *op = packed ? &k->scratch : &k->reads.part[first].op;
 
 	k->queued &= packed ? ~parts : ~BIT_ULL(first);
 	k->alone &= k->queued;

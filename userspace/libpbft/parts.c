@@ -53,7 +53,7 @@ int pbft_part_add(struct pbft_client *c, struct parts *set, u32 index, const voi
 {
 	struct part *p = &set->part[index];
 
-	if (!bytes_reserve(&p->op, len))
+	if (!buf_reserve(&p->op, len))
 		return -ENOMEM;
 	if (len)
 		memcpy(p->op.data, op, len);
@@ -151,7 +151,7 @@ bool pbft_pack_begin(struct packer *k, u32 first, u32 size)
 {
 	const struct pbft_packed head = { .magic = PBFT_PACKED_MAGIC, .first = first };
 
-	if (!bytes_reserve(&k->scratch, size))
+	if (!buf_reserve(&k->scratch, size))
 		return false;
 	memcpy(k->scratch.data, &head, sizeof(head));
 	k->scratch.len = sizeof(head);
@@ -160,7 +160,7 @@ bool pbft_pack_begin(struct packer *k, u32 first, u32 size)
 
 bool pbft_pack_add(struct pbft_client *c, const struct part *p, u32 size)
 {
-	struct bytes *b = &c->packer->scratch;
+	struct buf *b = &c->packer->scratch;
 	struct pbft_packed *head = (void *)b->data;
 	struct pbft_packed_op *o = (void *)(b->data + b->len);
 

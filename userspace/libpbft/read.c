@@ -52,7 +52,7 @@ bool pbft_client_new_read(struct pbft_client *c, struct slot *s, enum slot_kind 
 			  const void *op, u32 len)
 {
 	pbft_client_flush_slot(c, s);
-	if (!bytes_reserve(&s->msg, sizeof(struct pbft_request) + len + PBFT_MAC_LEN))
+	if (!buf_reserve(&s->msg, sizeof(struct pbft_request) + len + PBFT_MAC_LEN))
 		return false;
 	s->t = ++c->last_read;
 	s->kind = kind;

@@ -198,7 +198,7 @@ static void keep_body(struct pbft_client *c, struct slot *s,
 	}
 	if (to->used && fewest > count_votes(c, s, &digest))
 		return;
-	if (!bytes_reserve(&to->bytes, len))
+	if (!buf_reserve(&to->bytes, len))
 		return;
 	if (len)
 		memcpy(to->bytes.data, m->result, len);

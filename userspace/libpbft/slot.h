@@ -9,15 +9,11 @@
 #include <stdlib.h>
 
 #include "core/base/wire.h"
+#include "lib/util/buf.h"
 #include "libpbft/client.h"
 
 /* Maximum number of distinct full results stored per operation, since replicas may disagree. */
 #define BODIES		2
-
-struct bytes {
-	u8 *data;
-	u32 cap, len;
-};
 
 /* One replica's reply to one operation. */
 struct vote {
@@ -42,7 +38,7 @@ struct body {
 	bool used;
 	u8 sender;
 	struct pbft_digest digest;
-	struct bytes bytes;
+	struct buf bytes;
 };
 
 enum slot_state {
@@ -106,7 +102,7 @@ struct slot {
 	/* The replica that is to send the full result, or PBFT_REPLIER_ALL. */
 	u8 replier;
 	/* The encoded REQUEST. msg.len covers its header and body, but not the MACs. */
-	struct bytes msg;
+	struct buf msg;
 	u64 first_sent, last_sent;
 	u64 resend_at;
 	/*
@@ -131,23 +127,6 @@ struct slot {
 static inline struct pbft_request *request_of(const struct slot *s)
 {
 	return (struct pbft_request *)s->msg.data;
-}
-
-static inline bool bytes_reserve(struct bytes *b, u32 len)
-{
-	u32 cap = b->cap ?: 256;
-	u8 *data;
-
-	if (len <= b->cap)
-		return true;
-	while (cap < len)
-		cap *= 2;
-	data = realloc(b->data, cap);
-	if (!data)
-		return false;
-	b->data = data;
-	b->cap = cap;
-	return true;
 }
 
 static inline u64 slot_resend_due(const struct slot *s)

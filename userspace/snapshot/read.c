@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "format.h"
-#include "lib/util/bytes.h"
+#include "lib/util/buf.h"
 #include "store/state_record.h"
 
 #define CHUNK		(256u << 10)
@@ -17,7 +17,7 @@ struct reader {
 	struct pbft_snap_info *info;
 	struct pbft_snap_header header;
 	struct pbft_snap_sum *sum;
-	struct pbft_bytes members;
+	struct buf members;
 	/* The service's name according to the snapshot's records, not the file header. */
 	char service[PBFT_SERVICE_NAME_MAX + 1];
 	u8 *buf;
@@ -124,7 +124,7 @@ static int read_header(struct reader *r)
 
 static int parse_members(void *arg, u64 t, u32 status, const void *data, u32 len)
 {
-	return pbft_bytes_add(&((struct reader *)arg)->members, data, len);
+	return buf_add(&((struct reader *)arg)->members, data, len);
 }
 
 static int parse_service(void *arg, u64 t, u32 status, const void *data, u32 len)
@@ -231,7 +231,7 @@ static int read_trailer(struct reader *r)
 	if (rc || r->len > r->at)
 		return rc ?: damaged(r, "more bytes follow its trailer");
 	if (r->members.len)
-		rc = pbft_members_decode(&r->info->members, r->members.buf, r->members.len);
+		rc = pbft_members_decode(&r->info->members, r->members.data, r->members.len);
 	if (rc)
 		return rc == -ENOMEM ? no_memory(r) : damaged(r, "its members cannot be read");
 	return r->consumer->done ? r->consumer->done(r->consumer, r->info, tree) : 0;
@@ -252,7 +252,7 @@ int pbft_snap_read(const struct pbft_snap_file *f, struct pbft_snap_consumer *c,
 	if (rc)
 		pbft_snap_info_free(info);
 	pbft_snap_sum_free(r.sum);
-	free(r.members.buf);
+	free(r.members.data);
 	free(r.buf);
 	return rc;
 }

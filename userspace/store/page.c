@@ -10,7 +10,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "lib/util/bytes.h"
+#include "lib/util/buf.h"
 #include "lib/ops/kv.h"
 #include "page_reader.h"
 #include "page_reuse.h"
@@ -273,16 +273,15 @@ int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *ou
 /* ---- encoding --------------------------------------------------------------- */
 
 static int encode_kv(struct pbft_store *st, const struct pbft_view *v, const u8 *key,
-		     u32 klen, struct pbft_bytes *o)
+		     u32 klen, struct buf *o)
 {
 	MDB_val val;
 
-	return load_value(st, v, key, klen, &val) ?: pbft_bytes_le32(o, val.mv_size) ?:
-	       pbft_bytes_add(o, val.mv_data, val.mv_size);
+	return load_value(st, v, key, klen, &val) ?: buf_add_string(o, val.mv_data, val.mv_size);
 }
 
 static int encode_session(struct pbft_store *st, const struct pbft_view *v,
-			  const u8 *key, struct pbft_bytes *o)
+			  const u8 *key, struct buf *o)
 {
 	struct replies r = { .view = v, .client = pbft_be32_get(key) };
 	const struct pbft_reply_rec *reply;
@@ -292,18 +291,18 @@ static int encode_session(struct pbft_store *st, const struct pbft_view *v,
 	int err = sum_session(st, v, key, &s);
 
 	if (!err)
-		err = pbft_bytes_le32(o, s.vlen) ?: pbft_bytes_add(o, &s.rec, sizeof(s.rec));
+		err = buf_add_u32(o, s.vlen) ?: buf_add(o, &s.rec, sizeof(s.rec));
 	for (i = 0; !err && i < s.count; i++) {
 		err = load_reply(st, &r, le64_to_cpu(s.replies[i].head.t), &reply, &head);
 		if (!err)
-			err = pbft_bytes_add(o, &head, sizeof(head)) ?:
-			      pbft_bytes_add(o, reply->data, le32_to_cpu(head.len));
+			err = buf_add(o, &head, sizeof(head)) ?:
+			      buf_add(o, reply->data, le32_to_cpu(head.len));
 	}
 	return err;
 }
 
 int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_view *v,
-			   const struct pbft_leaf_walk *w, bool index, struct pbft_bytes *o)
+			   const struct pbft_leaf_walk *w, bool index, struct buf *o)
 {
 	const u8 *key = (const u8 *)w->key.mv_data + 2, *bytes;
 	const u32 klen = w->key.mv_size - 2;
@@ -311,7 +310,7 @@ int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_view *v,
 	int err;
 
 	if (!index)
-		return pbft_bytes_le32(o, klen) ?: pbft_bytes_add(o, key, klen) ?:
+		return buf_add_string(o, key, klen) ?:
 		       (pbft_tree_page_space(w->page) == PBFT_SPACE_KV ?
 				encode_kv(st, v, key, klen, o) : encode_session(st, v, key, o));
 	pbft_page_sum_start(&st->sum, w->page, false);
@@ -319,7 +318,7 @@ int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_view *v,
 	if (err)
 		return err;
 	bytes = pbft_page_sum_index(&st->sum, &len);
-	return pbft_bytes_add(o, bytes, len);
+	return buf_add(o, bytes, len);
 }
 
 int pbft_page_entry_len(struct pbft_store *st, const struct pbft_view *v,

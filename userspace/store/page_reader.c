@@ -30,11 +30,11 @@ int pbft_page_read(struct pbft_page_reader *r)
 	ret = pbft_walk_next(r->st, &r->walk);
 	if (ret <= 0)
 		return ret;
-	r->entry.len = 0;
+	buf_clear(&r->entry);
 	ret = pbft_page_encode_entry(r->st, r->view, &r->walk, false, &r->entry);
 	if (ret)
 		return ret;
-	pbft_page_read_init(&r->encoded, r->entry.buf, r->entry.len);
+	pbft_page_read_init(&r->encoded, r->entry.data, r->entry.len);
 	ret = pbft_page_next(&r->encoded, r->page, &r->prev, &r->at);
 	/* The next entry overwrites the buffer, but the key in the database stays. */
 	r->prev.key = (const u8 *)r->walk.key.mv_data + 2;
@@ -46,7 +46,7 @@ void pbft_page_close(struct pbft_page_reader *r)
 {
 	if (r->st)
 		pbft_walk_end(&r->walk);
-	free(r->entry.buf);
+	free(r->entry.data);
 }
 
 int pbft_page_check(struct pbft_page_reader *r, const struct pbft_tree_node *want,

@@ -7,7 +7,7 @@
 #define PBFT_STORE_PAGE_READER_H
 
 #include "lib/ops/kv.h"
-#include "lib/util/bytes.h"
+#include "lib/util/buf.h"
 #include "store.h"
 
 struct pbft_page_reader {
@@ -19,7 +19,7 @@ struct pbft_page_reader {
 	struct pbft_store *st;
 	const struct pbft_view *view;
 	struct pbft_leaf_walk walk;
-	struct pbft_bytes entry;
+	struct buf entry;
 };
 
 /* Like pbft_kv_read_init(), for an encoded page of any length. */
@@ -50,7 +50,7 @@ static inline const u8 *pbft_entry_bytes(const struct pbft_page_entry *e, u64 *l
  * has it. pbft_page_entry_len() only computes that length. Both return 0 or -errno (page.c).
  */
 int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_view *v,
-			   const struct pbft_leaf_walk *w, bool index, struct pbft_bytes *o);
+			   const struct pbft_leaf_walk *w, bool index, struct buf *o);
 int pbft_page_entry_len(struct pbft_store *st, const struct pbft_view *v,
 			const struct pbft_leaf_walk *w, bool index, u64 *len);
 

@@ -138,7 +138,7 @@ static void add_frame(struct buf *b, u8 type, u8 flags, const struct buf *payloa
 	const u8 head[] = { 0, payload->len >> 8, payload->len, type, flags, 0, 0, 0, 1 };
 
 	buf_add(b, head, sizeof(head));
-	buf_add(b, payload->b, payload->len);
+	buf_add(b, payload->data, payload->len);
 }
 
 /*
@@ -213,7 +213,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	/* The input arrives in four parts, and requests may be outstanding at the end. */
 	for (size_t i = 0; i < 4 + data[0] / 64u; i++) {
 		if (i < 4 && b.len)
-			send(fds[1], b.b + b.len * i / 4, b.len * (i + 1) / 4 - b.len * i / 4,
+			send(fds[1], b.data + b.len * i / 4, b.len * (i + 1) / 4 - b.len * i / 4,
 			     MSG_NOSIGNAL);
 		run(&g, fds[1]);
 	}

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/util/bytes.h"
 #include "apply/service.h"
 #include "pbftd/app/divergence.h"
 #include "pbftd/transfer/fetch.h"

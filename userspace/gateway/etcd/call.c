@@ -212,7 +212,7 @@ static void release_large(struct call *call)
  */
 static size_t frame_grpc(struct call *call)
 {
-	const u8 *p = call->in.b;
+	const u8 *p = call->in.data;
 	u32 len;
 
 	if (call->in.len < GRPC_PREFIX)
@@ -236,7 +236,7 @@ static size_t frame_json(struct call *call)
 	/* Treat an empty HTTP body as the request "{}". */
 	if (call->in_ended && !call->in.len && !call->received)
 		buf_add(&call->in, "{}", 2);
-	len = json_scan(&call->scan, call->in.b, call->in.len);
+	len = json_scan(&call->scan, call->in.data, call->in.len);
 	if (len == -E2BIG)
 		call_fail(call, PBFT_MVCC_TOO_MANY_OPS);
 	else if (len < 0)
@@ -256,10 +256,10 @@ static void decode(struct call *call, size_t len)
 	int err = 0;
 
 	if (call->grpc)
-		err = message_unpack(&call->request, type, call->in.b + GRPC_PREFIX,
+		err = message_unpack(&call->request, type, call->in.data + GRPC_PREFIX,
 				     len - GRPC_PREFIX);
-	else if (json_decode(&wire, type, call->in.b, len, text))
-		err = message_unpack(&call->request, type, wire.b, wire.len);
+	else if (json_decode(&wire, type, call->in.data, len, text))
+		err = message_unpack(&call->request, type, wire.data, wire.len);
 	else
 		call_finish(call, GRPC_INVALID_ARGUMENT, "%s", text);
 	if (err == -E2BIG)

@@ -129,7 +129,7 @@ static bool choose_protocol(struct conn *c)
 {
 	if (c->in.len < 4)
 		return true;
-	c->protocol = memcmp(c->in.b, "PRI ", 4) ? &http1_protocol : &http2_protocol;
+	c->protocol = memcmp(c->in.data, "PRI ", 4) ? &http1_protocol : &http2_protocol;
 	return c->protocol->open(c);
 }
 
@@ -142,7 +142,7 @@ static bool feed(struct conn *c)
 		return false;
 	if (!c->protocol || !c->in.len)
 		return true;
-	used = c->protocol->receive(c, c->in.b, c->in.len);
+	used = c->protocol->receive(c, c->in.data, c->in.len);
 	if (used < 0)
 		return false;
 	buf_cut(&c->in, used);
@@ -179,7 +179,7 @@ static bool transmit(struct conn *c, bool *more)
 {
 	const size_t before = c->out.len;
 	const bool good = before || !c->protocol || c->protocol->produce(c);
-	const u8 *data = c->out.len ? c->out.b + c->out_at : NULL;
+	const u8 *data = c->out.len ? c->out.data + c->out_at : NULL;
 	const size_t len = c->out.len - c->out_at;
 	ssize_t n;
 

@@ -174,7 +174,7 @@ static void add_head(struct conn *c, struct http1 *h)
 static void add_body(struct conn *c, struct http1 *h)
 {
 	struct call *call = h->call;
-	const u8 *data = call->out.b + call->out_at, *end;
+	const u8 *data = call->out.data + call->out_at, *end;
 	size_t len = min_t(size_t, call_unread(call), CONN_WRITE);
 
 	if (h->chunked && !h->chunk_left) {

@@ -141,7 +141,7 @@ static ssize_t read_body(nghttp2_session *s, s32 stream_id, u8 *data, size_t len
 
 	len = min(len, call_unread(call));
 	if (len) {
-		memcpy(data, call->out.b + call->out_at, len);
+		memcpy(data, call->out.data + call->out_at, len);
 		call_output_taken(call, len);
 	}
 	if (!call->finished || call_unread(call))

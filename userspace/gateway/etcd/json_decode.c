@@ -132,7 +132,7 @@ static bool decode_value(struct buf *wire, const ProtobufCFieldDescriptor *f, st
 				     json_object_get_string_len(o));
 	put_varint(wire, f->id << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED);
 	put_varint(wire, inner.len);
-	buf_add(wire, inner.b, inner.len);
+	buf_add(wire, inner.data, inner.len);
 	wire->lost |= inner.lost;
 	buf_free(&inner);
 	return good;

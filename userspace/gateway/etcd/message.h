@@ -8,7 +8,7 @@
 #include <linux/types.h>
 #include <pbft/mvcc.h>
 
-#include "gateway/common/buf.h"
+#include "lib/util/buf.h"
 
 /*
  * Limits on a request's nesting and number of fields. They are needed because the decoders recurse,

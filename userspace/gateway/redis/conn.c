@@ -165,7 +165,7 @@ static void write_out(struct conn *c)
 		return;
 	}
 	while (at < c->out.len) {
-		n = send(c->fd, c->out.b + at, c->out.len - at, MSG_NOSIGNAL);
+		n = send(c->fd, c->out.data + at, c->out.len - at, MSG_NOSIGNAL);
 		if (n < 0)
 			break;
 		at += n;
@@ -238,7 +238,7 @@ static size_t read_backlog(struct conn *c, void *to, size_t space)
 
 	if (!consume_budget(c))
 		return 0;
-	memcpy(to, c->backlog.b + c->backlog_at, n);
+	memcpy(to, c->backlog.data + c->backlog_at, n);
 	c->backlog_at += n;
 	if (c->backlog_at > c->backlog.len / 2) {
 		buf_cut(&c->backlog, c->backlog_at);

@@ -10,7 +10,7 @@
 
 #include <pbft/client.h>
 
-#include "gateway/common/buf.h"
+#include "lib/util/buf.h"
 #include "lib/ops/redis_commands.h"
 #include "resp.h"
 

@@ -277,6 +277,6 @@ void local_info(struct conn *c)
 	add_number(&text, "unordered_reads", stats.reads);
 	add_number(&text, "retransmits", stats.retransmits);
 	add_number(&text, "round_trip_us", stats.rtt / 1000);
-	reply_bulk(c, text.b, text.len);
+	reply_bulk(c, text.data, text.len);
 	buf_free(&text);
 }

@@ -34,7 +34,7 @@ void multi_queue(struct conn *c)
 		reply_error(c, "ERR the commands of a transaction have at most 60 KiB together");
 		return;
 	}
-	buf_add(&c->queue, c->resp.command.b, c->resp.command.len);
+	buf_add(&c->queue, c->resp.command.data, c->resp.command.len);
 	c->queued++;
 	buf_printf(&c->out, "+QUEUED\r\n");
 }

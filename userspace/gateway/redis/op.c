@@ -37,7 +37,7 @@ static void begin(struct conn *c)
 
 	buf_reset(&c->op);
 	buf_add(&c->op, head, sizeof(head));
-	buf_add_string(&c->op, c->marks.b, c->marks.len);
+	buf_add_string(&c->op, c->marks.data, c->marks.len);
 	c->writes = false;
 	c->atomic = false;
 }
@@ -48,7 +48,7 @@ bool op_add(struct conn *c, const struct buf *command, bool writes)
 		begin(c);
 	if (c->op.len + command->len > PBFT_OP_MAX)
 		return false;
-	buf_add(&c->op, command->b, command->len);
+	buf_add(&c->op, command->data, command->len);
 	c->writes |= writes;
 	c->n++;
 	return true;
@@ -86,7 +86,7 @@ static bool drop_commands(struct conn *c, uint32_t n)
 	const uint8_t *s;
 	uint32_t argc, len;
 
-	pbft_kv_read_init(&r, c->op.b, c->op.len);
+	pbft_kv_read_init(&r, c->op.data, c->op.len);
 	r.p += head_len(c);
 	for (c->n -= n; n; n--) {
 		if (pbft_kv_read_u32(&r, &argc))
@@ -95,8 +95,8 @@ static bool drop_commands(struct conn *c, uint32_t n)
 			if (pbft_kv_read_string(&r, &s, &len))
 				return false;
 	}
-	len = r.p - c->op.b - head_len(c);
-	memmove(c->op.b + head_len(c), r.p, r.end - r.p);
+	len = r.p - c->op.data - head_len(c);
+	memmove(c->op.data + head_len(c), r.p, r.end - r.p);
 	c->op.len -= len;
 	return true;
 }
@@ -190,7 +190,7 @@ static int submit(struct conn *c)
 {
 	struct gateway *f = c->gateway;
 
-	return (c->writes ? pbft_client_submit : pbft_client_read)(f->client, c->op.b, c->op.len,
+	return (c->writes ? pbft_client_submit : pbft_client_read)(f->client, c->op.data, c->op.len,
 								   f->timeout, done, c);
 }
 
@@ -222,7 +222,7 @@ void op_send(struct conn *c, answer_fn answer)
 	int err = c->op.lost ? -ENOMEM : 0;
 
 	if (!err)
-		c->op.b[1] = (c->proto == 3 ? PBFT_REDIS_RESP3 : 0) |
+		c->op.data[1] = (c->proto == 3 ? PBFT_REDIS_RESP3 : 0) |
 			     (c->atomic ? PBFT_REDIS_ATOMIC : 0);
 	c->answer = answer;
 	c->busy = true;

@@ -211,10 +211,10 @@ bool resp_arg(const struct buf *command, size_t *at, const uint8_t **s, uint32_t
 {
 	struct pbft_kv_reader p;
 
-	pbft_kv_read_init(&p, command->b, command->len);
+	pbft_kv_read_init(&p, command->data, command->len);
 	p.p += *at ? *at : 4;
 	if (pbft_kv_read_string(&p, s, len))
 		return false;
-	*at = p.p - command->b;
+	*at = p.p - command->data;
 	return true;
 }

@@ -6,7 +6,7 @@
 #ifndef PBFT_GATEWAY_REDIS_RESP_H
 #define PBFT_GATEWAY_REDIS_RESP_H
 
-#include "gateway/common/buf.h"
+#include "lib/util/buf.h"
 
 /* Maximum size of a parsed command in bytes, counting a 4-byte length for each argument. */
 #define RESP_COMMAND_MAX	(60 * 1024 - 16)

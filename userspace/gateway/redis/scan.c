@@ -250,7 +250,7 @@ static void more_keys(struct conn *c, const struct answer *a)
 		reply_error(c, "ERR the keys have more than 16 MiB: use SCAN");
 	} else if (last) {
 		buf_printf(&c->out, "*%u\r\n", c->count);
-		buf_add(&c->out, c->found.b, c->found.len);
+		buf_add(&c->out, c->found.data, c->found.len);
 	} else {
 		ask_for_keys(c, next);
 		return;

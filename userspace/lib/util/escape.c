@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -45,4 +46,20 @@ char *pbft_escape(char *out, size_t size, const void *bytes, size_t len)
 	}
 	snprintf(out + used, size - used, "%s", at < len ? "..." : "");
 	return out;
+}
+
+const char *pbft_show_bytes(char text[PBFT_SHOWN], const void *data, size_t len, size_t from)
+{
+	const size_t room = PBFT_SHOWN - sizeof("\\x00\"...");
+	const u8 *p = data;
+	size_t n = 0, i;
+
+	n += sprintf(text, from ? "...\"" : "\"");
+	for (i = from; i < len && i < from + 40 && n < room; i++) {
+		const bool plain = p[i] < 0x80 && isprint(p[i]) && p[i] != '"' && p[i] != '\\';
+
+		n += sprintf(text + n, plain ? "%c" : "\\x%02x", p[i]);
+	}
+	sprintf(text + n, i < len ? "\"..." : "\"");
+	return text;
 }

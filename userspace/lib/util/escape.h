@@ -21,4 +21,12 @@ char *pbft_escape(char *out, size_t size, const void *bytes, size_t len);
  */
 #define pbft_escaped(bytes, len)	pbft_escape((char[1028]) { 0 }, 1028, bytes, len)
 
+#define PBFT_SHOWN	112
+
+/*
+ * Format up to 40 bytes from offset @from as a quoted string, such as "abc"..., with unprintable
+ * bytes as \xNN. Return @text.
+ */
+const char *pbft_show_bytes(char text[PBFT_SHOWN], const void *data, size_t len, size_t from);
+
 #endif /* PBFT_LIB_UTIL_ESCAPE_H */

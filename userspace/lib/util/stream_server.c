@@ -29,7 +29,7 @@ static void end(struct pbft_server *s, struct pbft_connection *c)
 	watch(s, EPOLL_CTL_DEL, c->fd, 0, c);
 	close(c->fd);
 	free(c->in);
-	free(c->out);
+	buf_free(&c->out);
 	*c = (struct pbft_connection){ .fd = -1 };
 }
 
@@ -40,36 +40,28 @@ static void end(struct pbft_server *s, struct pbft_connection *c)
 static void abort_connection(struct pbft_connection *c)
 {
 	shutdown(c->fd, SHUT_RDWR);
-	c->out_len = 0;
+	buf_clear(&c->out);
 	c->ends = true;
 }
 
 static void flush(struct pbft_server *s, struct pbft_connection *c)
 {
-	ssize_t n = send(c->fd, c->out, c->out_len, MSG_NOSIGNAL);
+	ssize_t n = send(c->fd, c->out.data, c->out.len, MSG_NOSIGNAL);
 
 	if (n < 0 && errno != EAGAIN)
 		abort_connection(c);
-	if (n > 0) {
-		c->out_len -= n;
-		memmove(c->out, c->out + n, c->out_len);
-	}
-	watch(s, EPOLL_CTL_MOD, c->fd, c->out_len ? EPOLLOUT : EPOLLIN, c);
+	if (n > 0)
+		buf_cut(&c->out, n);
+	watch(s, EPOLL_CTL_MOD, c->fd, c->out.len ? EPOLLOUT : EPOLLIN, c);
 }
 
 void pbft_server_send(struct pbft_server *s, struct pbft_connection *c, const void *data,
 		      size_t len)
 {
-	u8 *out = c->out_len + len > OUT_MAX ? NULL : realloc(c->out, c->out_len + len + 1);
-
-	if (!out) {
+	if (c->out.len + len > OUT_MAX || buf_add(&c->out, data, len))
 		abort_connection(c);
-		return;
-	}
-	memcpy(out + c->out_len, data, len);
-	c->out = out;
-	c->out_len += len;
-	flush(s, c);
+	else
+		flush(s, c);
 }
 
 static void receive(struct pbft_server *s, struct pbft_connection *c)
@@ -88,15 +80,15 @@ static void serve(struct pbft_server *s, struct pbft_connection *c)
 	size_t done;
 
 	c->active = now_ns();
-	if (c->out_len)
+	if (c->out.len)
 		flush(s, c);
 	else
 		receive(s, c);
-	while (!c->ends && !c->out_len && (done = s->request(s, c))) {
+	while (!c->ends && !c->out.len && (done = s->request(s, c))) {
 		c->in_len -= done;
 		memmove(c->in, c->in + done, c->in_len);
 	}
-	if (c->ends && !c->out_len)
+	if (c->ends && !c->out.len)
 		end(s, c);
 }
 

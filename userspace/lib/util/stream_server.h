@@ -6,6 +6,8 @@
 #include <linux/types.h>
 #include <sys/socket.h>
 
+#include "buf.h"
+
 /*
  * The maximum number of open connections. At this limit, a new connection evicts the one that has
  * been idle longest.
@@ -14,8 +16,9 @@
 
 struct pbft_connection {
 	int fd;			/* -1: the slot is free */
-	u8 *in, *out;
-	size_t in_len, out_len;
+	u8 *in;
+	size_t in_len;
+	struct buf out;
 	u64 active;
 	bool listens;		/* the peer has subscribed to events, so evict it last */
 	bool ends;		/* close the connection once all output is sent */

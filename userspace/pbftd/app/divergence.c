@@ -6,7 +6,7 @@
  * checksum differs from ours. When f + 1 peers differ at the same operation, at least one of them
  * is correct, so we executed that operation wrongly.
  */
-#include "lib/util/bytes.h"
+#include "lib/util/escape.h"
 #include "lib/util/clock.h"
 #include "lib/log/log.h"
 #include "divergence.h"

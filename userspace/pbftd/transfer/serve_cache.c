@@ -161,7 +161,7 @@ static void note_entry(struct bookmarks *b, const struct pbft_leaf_walk *w, u64 
  * @from. @b is NULL if the encoding has only one part.
  */
 static int encode_range(struct pbft_xfer *x, const struct xfer_range *r, struct bookmarks *b,
-			u64 from, u64 to, struct pbft_bytes *o)
+			u64 from, u64 to, struct buf *o)
 {
 	const struct bookmark start = !b ? (struct bookmark){ 0 } :
 				      from / PART_BYTES < b->count ? b->of[from / PART_BYTES] : b->last;
@@ -193,7 +193,7 @@ static int encode_range(struct pbft_xfer *x, const struct xfer_range *r, struct 
 			note_entry(b, &w, off, len);
 		if (!err && off < from && o->len) {
 			o->len -= from - off;
-			memmove(o->buf, o->buf + (from - off), o->len);
+			memmove(o->data, o->data + (from - off), o->len);
 		}
 	}
 	pbft_walk_end(&w);
@@ -224,13 +224,13 @@ static struct xfer_cached *add_part(struct pbft_xfer *x, const struct xfer_range
 	const u64 size = sizeof(struct bookmarks) +
 			 DIV_ROUND_UP(total, PART_BYTES) * sizeof(struct bookmark);
 	struct bookmarks *b = total > PART_BYTES ? find_or_add(x, r, BOOKMARKS, size) : NULL;
-	struct pbft_bytes o = { 0 };
+	struct buf o = { 0 };
 
 	evict_part(x, r);
 	if ((b || total <= PART_BYTES) &&
 	    !encode_range(x, r, b, from, min(total, from + PART_BYTES + xfer_chunk_max(x)), &o))
-		return add(x, r, part, o.buf, o.len);
-	free(o.buf);
+		return add(x, r, part, o.data, o.len);
+	free(o.data);
 	return NULL;
 }
 

@@ -27,7 +27,7 @@ u64 pbft_sketch_size(u64 page_size)
 struct splitter {
 	struct pbft_page_reader *page;
 	const struct pbft_digest *salt;
-	struct pbft_bytes group;
+	struct buf group;
 	struct pbft_sketch_slot slot;
 };
 
@@ -48,18 +48,18 @@ static int next_group(struct splitter *s, bool rest)
 	struct pbft_digest d;
 	int ret;
 
-	s->group.len = 0;
+	buf_clear(&s->group);
 	while ((ret = pbft_page_read(s->page)) > 0) {
 		u64 len;
 		const u8 *bytes = pbft_entry_bytes(&s->page->at, &len);
 
-		ret = pbft_bytes_add(&s->group, bytes, len);
+		ret = buf_add(&s->group, bytes, len);
 		if (ret || (!rest && ends_group(s, &s->page->at, len)))
 			break;
 	}
 	if (ret || !s->group.len)
 		return ret;
-	iov[1] = (struct pbft_iov){ s->group.buf, s->group.len };
+	iov[1] = (struct pbft_iov){ s->group.data, s->group.len };
 	pbft_hash(&d, iov, ARRAY_SIZE(iov));
 	s->slot.len = cpu_to_le32(s->group.len);
 	memcpy(s->slot.checksum, d.b, sizeof(s->slot.checksum));
@@ -89,7 +89,7 @@ int pbft_sketch_extend(struct pbft_sketch *s, struct pbft_page_reader *page,
 		}
 		s->complete = !ret || s->slots == slots_for(size);
 	}
-	free(split.group.buf);
+	free(split.group.data);
 	return min(ret, 0);
 }
 
@@ -160,10 +160,10 @@ static void copy_groups(struct wanted *w, struct pbft_page_reader *page,
 
 		if (!p || !p->number || p->found)
 			continue;
-		memcpy(buf + p->off, split.group.buf, split.group.len);
+		memcpy(buf + p->off, split.group.data, split.group.len);
 		p->found = true;
 	}
-	free(split.group.buf);
+	free(split.group.data);
 }
 
 int pbft_sketch_prefill(struct pbft_store *st, u32 page, const struct pbft_digest *salt,

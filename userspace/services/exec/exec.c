@@ -12,7 +12,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "lib/util/bytes.h"
+#include "lib/util/buf.h"
 #include "command.h"
 #include "exec.h"
 #include "record.h"
@@ -25,7 +25,7 @@ struct exec {
 	char publishes[PREFIX_MAX + 1];
 	struct pbft_run run;
 	u64 seq;		/* sequence number of the current batch */
-	struct pbft_bytes batch;	/* the current batch, encoded as a frame */
+	struct buf batch;	/* the current batch, encoded as a frame */
 	const char *refused;	/* why the current operation is refused, or NULL */
 	bool restart;		/* the service was restarted to find the operation that fails */
 	struct pbft_recording *record;
@@ -262,31 +262,28 @@ static int begin(const struct pbft_service_ops *ops, struct pbft_store *st,
 		 u32 count)
 {
 	struct exec *x = to_exec(ops);
-	struct pbft_bytes *b = &x->batch;
-	__le32 len;
-	int err;
-	u32 i;
+	struct buf *b = &x->batch;
 
 	x->seq = head->seq;
-	b->len = 0;
-	err = pbft_bytes_le32(b, 0) ?: pbft_bytes_add(b, "B", 1) ?:
-	      pbft_bytes_le64(b, head->seq) ?: pbft_bytes_le64(b, head->time);
-	for (i = 0; !err && i < count; i++)
-		err = pbft_bytes_le32(b, pbft_store_key_owner(st, reqs[i]->client)) ?:
-		      pbft_bytes_le32(b, reqs[i]->op_len) ?:
-		      pbft_bytes_add(b, reqs[i]->op, reqs[i]->op_len);
-	if (err) {
-		snprintf(st->err, sizeof(st->err), "out of memory for a batch");
-		return err;
+	buf_clear(b);
+	buf_add(b, "\0\0\0\0B", 5);
+	buf_add_u64(b, head->seq);
+	buf_add_u64(b, head->time);
+	for (u32 i = 0; i < count; i++) {
+		buf_add_u32(b, pbft_store_key_owner(st, reqs[i]->client));
+		buf_add_string(b, reqs[i]->op, reqs[i]->op_len);
 	}
-	len = cpu_to_le32(b->len - sizeof(len));
-	memcpy(b->buf, &len, sizeof(len));
-	pbft_recording_batch(x->record, b->buf, b->len);
+	if (b->lost) {
+		snprintf(st->err, sizeof(st->err), "out of memory for a batch");
+		return -ENOMEM;
+	}
+	buf_set_u32(b, 0, b->len - 4);
+	pbft_recording_batch(x->record, b->data, b->len);
 	pbft_run_wait(&x->run);
 	/*
 	 * Ignore a write error here, because execute() reports it when the first answer is missing.
 	 */
-	pbft_run_write(&x->run, b->buf, b->len);
+	pbft_run_write(&x->run, b->data, b->len);
 	return 0;
 }
 
@@ -451,6 +448,6 @@ void pbft_service_exec_stop(const struct pbft_service_ops *ops)
 	x = to_exec(ops);
 	pbft_run_stop(&x->run);
 	pbft_recording_close(x->record);
-	free(x->batch.buf);
+	free(x->batch.data);
 	free(x);
 }

@@ -7,7 +7,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "lib/util/bytes.h"
+#include "lib/util/buf.h"
 #include "lib/util/lock.h"
 #include "lib/log/log.h"
 #include "record.h"
@@ -19,7 +19,7 @@ struct pbft_recording {
 	const char *path;
 	int fd;			/* -1: recording has failed */
 	off_t len;
-	struct pbft_bytes frame;
+	struct buf frame;
 	/*
 	 * A recording includes each key's initial value, captured when the service first reads the
 	 * key. This bitmap, indexed by key hash, marks the keys whose initial value has already
@@ -112,14 +112,14 @@ static void add(struct pbft_recording *r, const void *frame, size_t len)
 static void add_frame(struct pbft_recording *r, char kind, const void *key, u32 klen,
 		      const void *more, u32 len)
 {
-	struct pbft_bytes *b = &r->frame;
+	struct buf *b = &r->frame;
 
-	b->len = 0;
-	if (pbft_bytes_le32(b, 1 + 4 + klen + len) || pbft_bytes_add(b, &kind, 1) ||
-	    pbft_bytes_le32(b, key ? klen : VERSION) || pbft_bytes_add(b, key, klen) ||
-	    pbft_bytes_add(b, more, len))
+	buf_clear(b);
+	if (buf_add_u32(b, 1 + 4 + klen + len) || buf_add(b, &kind, 1) ||
+	    buf_add_u32(b, key ? klen : VERSION) || buf_add(b, key, klen) ||
+	    buf_add(b, more, len))
 		return;		/* out of memory: the frame is not recorded */
-	add(r, b->buf, b->len);
+	add(r, b->data, b->len);
 }
 
 static int refuse(int err, const char *path, const char *why, char *text, size_t len)
@@ -188,7 +188,7 @@ void pbft_recording_close(struct pbft_recording *r)
 		return;
 	if (r->fd >= 0)
 		close(r->fd);
-	free(r->frame.buf);
+	free(r->frame.data);
 	free(r);
 }
 

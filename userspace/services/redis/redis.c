@@ -3,6 +3,7 @@
  * The redis service executes Redis commands and key-value operations on one state.
  * lib/ops/redis_commands.h describes an operation's format. This file runs its commands in order.
  */
+#include <linux/unaligned.h>
 #include <stdio.h>
 #include "redis.h"
 
@@ -221,10 +222,7 @@ static int commands_op(struct redis *r)
 	if (ret || r->op->status != PBFT_ST_OK)
 		return ret;
 	out[0] = changed;
-	out[1] = done;
-	out[2] = done >> 8;
-	out[3] = done >> 16;
-	out[4] = done >> 24;
+	put_unaligned_le32(done, out + 1);
 	return 0;
 }
 

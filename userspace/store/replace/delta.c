@@ -7,6 +7,7 @@
  * then copies matching values from its own state, or from a version of the page that it fetched for
  * an earlier checkpoint.
  */
+#include <linux/unaligned.h>
 #include <errno.h>
 #include <stdio.h>
 #include "store/page_reader.h"
@@ -79,13 +80,6 @@ static const u8 *find(struct base *b, u32 page, const struct index_entry *e)
 	return at->value;
 }
 
-static void put_le32(u8 *p, u32 v)
-{
-	const __le32 le = cpu_to_le32(v);
-
-	memcpy(p, &le, sizeof(le));
-}
-
 static int fill(u32 page, const struct pbft_tree_node *want, const void *index,
 		u8 *buf, struct base b[2],
 		void (*missing)(void *arg, u64 off, u64 len), void *arg)
@@ -100,9 +94,9 @@ static int fill(u32 page, const struct pbft_tree_node *want, const void *index,
 	while ((ret = next_index(&r, &e)) > 0) {
 		if (want->size - off < 8 + (u64)e.klen + e.vlen)
 			return -EBADMSG;
-		put_le32(buf + off, e.klen);
+		put_unaligned_le32(e.klen, buf + off);
 		memcpy(buf + off + 4, e.key, e.klen);
-		put_le32(buf + off + 4 + e.klen, e.vlen);
+		put_unaligned_le32(e.vlen, buf + off + 4 + e.klen);
 		off += 8 + e.klen;
 		value = find(&b[0], page, &e) ?: find(&b[1], page, &e);
 		if (value)

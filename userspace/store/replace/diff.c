@@ -5,7 +5,7 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include "lib/util/bytes.h"
+#include "lib/util/escape.h"
 #include "lib/log/log.h"
 #include "store/page_reader.h"
 

@@ -6,6 +6,7 @@
  */
 /* The low-level SHA256 API allocates nothing. */
 #define OPENSSL_SUPPRESS_DEPRECATED
+#include <linux/unaligned.h>
 #include <errno.h>
 #include "merkle.h"
 
@@ -188,13 +189,6 @@ static u8 *sum_reserve(struct pbft_page_sum *s, size_t len)
 	return p;
 }
 
-static void put_le32(u8 *p, u32 v)
-{
-	const __le32 le = cpu_to_le32(v);
-
-	memcpy(p, &le, sizeof(le));
-}
-
 struct pbft_delta pbft_delta_of(u32 page, const void *key, u32 klen, u32 vlen,
 				const struct pbft_digest *vhash, bool remove)
 {
@@ -260,7 +254,7 @@ void pbft_page_sum_start(struct pbft_page_sum *s, u32 page, bool summed)
 	if (!p)
 		return;
 	memcpy(p, LABEL_PAGE, sizeof(LABEL_PAGE) - 1);
-	put_le32(p + sizeof(LABEL_PAGE) - 1, page);
+	put_unaligned_le32(page, p + sizeof(LABEL_PAGE) - 1);
 }
 
 void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
@@ -270,8 +264,8 @@ void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
 
 	if (!p)
 		return;
-	put_le32(p, klen);
-	put_le32(p + 4, vlen);
+	put_unaligned_le32(klen, p);
+	put_unaligned_le32(vlen, p + 4);
 	memcpy(p + 8, key, klen);
 	memcpy(p + 8 + klen, vhash->b, PBFT_DIGEST_LEN);
 	s->size += 8 + (u64)klen + vlen;
@@ -318,7 +312,7 @@ bool pbft_page_index_ok(u32 page, const struct pbft_tree_node *want,
 	struct pbft_digest d;
 
 	memcpy(prefix, LABEL_PAGE, sizeof(LABEL_PAGE) - 1);
-	put_le32(prefix + sizeof(LABEL_PAGE) - 1, page);
+	put_unaligned_le32(page, prefix + sizeof(LABEL_PAGE) - 1);
 	pbft_hash(&d, iov, ARRAY_SIZE(iov));
 	return len == want->index && pbft_digest_eq(&d, &want->digest);
 }

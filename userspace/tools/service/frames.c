@@ -74,7 +74,7 @@ uint8_t *frame_take(uint32_t *len)
 	out_len = 0;
 	if (!take_all(size, sizeof(size)))
 		return NULL;
-	*len = get_le32(size);
+	*len = get_unaligned_le32(size);
 	frame = need(malloc(*len + 1ull));
 	if (take_all(frame, *len)) {
 		frame[*len] = 0;
@@ -100,9 +100,9 @@ void frame_add(const void *data, size_t len)
 
 static void add_le32(uint32_t v)
 {
-	const uint8_t le[4] = { v, v >> 8, v >> 16, v >> 24 };
+	const __le32 le = cpu_to_le32(v);
 
-	frame_add(le, sizeof(le));
+	frame_add(&le, sizeof(le));
 }
 
 void frame_begin(char letter, size_t len)

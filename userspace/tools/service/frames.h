@@ -3,6 +3,7 @@
 #ifndef PBFT_TOOLS_SERVICE_FRAMES_H
 #define PBFT_TOOLS_SERVICE_FRAMES_H
 
+#include <linux/unaligned.h>
 #include <stdbool.h>
 #include <pbft/service.h>
 
@@ -24,15 +25,5 @@ uint8_t *frame_take(uint32_t *len);
 void frame_begin(char letter, size_t len);
 void frame_add(const void *data, size_t len);
 void frame_string(struct pbft_bytes b);
-
-static inline uint32_t get_le32(const uint8_t *p)
-{
-	return p[0] | p[1] << 8 | p[2] << 16 | (uint32_t)p[3] << 24;
-}
-
-static inline uint64_t get_le64(const uint8_t *p)
-{
-	return get_le32(p) | (uint64_t)get_le32(p + 4) << 32;
-}
 
 #endif /* PBFT_TOOLS_SERVICE_FRAMES_H */

@@ -10,6 +10,7 @@
 #include "lib/cli/options.h"
 #include "lib/cli/output.h"
 #include "lib/cli/version.h"
+#include "lib/util/buf.h"
 #include "lib/util/escape.h"
 
 #define BATCH_HEAD	17	/* bytes of the type letter, the sequence number and the time */
@@ -28,8 +29,7 @@ struct running {
 	uint32_t client;
 	bool refused;
 	struct given *given;
-	uint8_t *result;	/* the buffer is reused for all operations */
-	size_t len, capacity;
+	struct buf result;	/* reused for all operations */
 };
 
 static const struct pbft_service *service;
@@ -97,7 +97,7 @@ static int op_next(struct pbft_op *op, struct pbft_bytes prefix, struct pbft_byt
 		return 0;
 	}
 	p = pair.data;
-	klen = pair.len < 4 ? 0 : get_le32(p);
+	klen = pair.len < 4 ? 0 : get_unaligned_le32(p);
 	if (!klen || klen > pair.len - 4)
 		errx(1, "pbftd has sent a malformed answer");
 	*key = copy_for_service(r, p + 4, klen);
@@ -122,15 +122,8 @@ static void op_reply(struct pbft_op *op, struct pbft_bytes data)
 {
 	struct running *r = to_running(op);
 
-	if (r->refused)
-		return;
-	if (data.len > r->capacity - r->len) {
-		r->capacity = 2 * r->capacity + data.len;
-		r->result = need(realloc(r->result, r->capacity));
-	}
-	if (data.len)
-		memcpy(r->result + r->len, data.data, data.len);
-	r->len += data.len;
+	if (!r->refused && buf_add(&r->result, data.data, data.len))
+		need(NULL);
 }
 
 static int op_refuse(struct pbft_op *op, const char *why)
@@ -138,7 +131,7 @@ static int op_refuse(struct pbft_op *op, const char *why)
 	struct running *r = to_running(op);
 
 	if (!r->refused) {
-		r->len = 0;
+		r->result.len = 0;
 		op_reply(op, pbft_text(why));
 		r->refused = true;
 	}
@@ -197,15 +190,15 @@ static void execute(struct running *r, const uint8_t *request, uint32_t len)
 	int ret;
 
 	r->refused = false;
-	r->len = 0;
+	r->result.len = 0;
 	fill_stack();
 	ret = service->execute(&r->op, given);
 	if (ret != 0 && ret != 1)
 		errx(1, "%s: execute() has returned %d", service->name, ret);
 	status = ret || r->refused;
-	frame_begin('=', 1 + r->len);
+	frame_begin('=', 1 + r->result.len);
 	frame_add(&status, 1);
-	frame_add(r->result, r->len);
+	frame_add(r->result.data, r->result.len);
 	while ((g = r->given)) {
 		r->given = g->next;
 		free(g);
@@ -218,12 +211,12 @@ static void execute_batch(struct running *r, const uint8_t *frame, uint32_t size
 
 	if (size < BATCH_HEAD || frame[0] != 'B')
 		errx(1, "pbftd has sent a malformed batch");
-	r->time = get_le64(frame + 9);
+	r->time = get_unaligned_le64(frame + 9);
 	while (at < size) {
-		len = size - at < REQUEST_HEAD ? size : get_le32(frame + at + 4);
+		len = size - at < REQUEST_HEAD ? size : get_unaligned_le32(frame + at + 4);
 		if (len > size - at - REQUEST_HEAD)
 			errx(1, "pbftd has sent a malformed batch");
-		r->client = get_le32(frame + at);
+		r->client = get_unaligned_le32(frame + at);
 		execute(r, frame + at + REQUEST_HEAD, len);
 		at += REQUEST_HEAD + len;
 	}
@@ -307,6 +300,6 @@ int main(int argc, char **argv)
 		execute_batch(&r, frame, len);
 		free(frame);
 	}
-	free(r.result);
+	buf_free(&r.result);
 	return 0;
 }
