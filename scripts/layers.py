@@ -131,12 +131,21 @@ def misplaced(suite: str) -> list[str]:
             if path.parent.parent != top and path.read_bytes().startswith(b"#!")]
 
 
+def report(results: dict[str, list[str]]) -> int:
+    """Print a TAP result for each check, which passes if it has no problems."""
+    for number, (name, problems) in enumerate(results.items(), 1):
+        print("".join(f"# {problem}\n" for problem in problems), end="")
+        print(f"{'not ok' if problems else 'ok'} {number} - {name}")
+    print(f"1..{len(results)}")
+    return int(any(results.values()))
+
+
 def main() -> int:
     rank = read_layers()
     module, programs = calls(read_tree("kmod")), calls(read_tree("userspace"))
     directories = {path.parent for path in (*module, *programs)}
     tests = list((TOP / "selftests").rglob("*"))
-    results = {
+    return report({
         "scripts/layers.txt lists every source directory":
             [str(path.relative_to(TOP)) for path in sorted(directories ^ set(rank))],
         f"no directory has more than {FILES_MAX} C files":
@@ -146,12 +155,7 @@ def main() -> int:
         "each test is in a group of its suite": [*misplaced("kselftest"), *misplaced("user")],
         "each layer uses only those below it": list(upward(rank, module | programs)),
         "the module and the core have no call cycle": cycle(module),
-    }
-    for number, (name, problems) in enumerate(results.items(), 1):
-        print("".join(f"# {problem}\n" for problem in problems), end="")
-        print(f"{'not ok' if problems else 'ok'} {number} - {name}")
-    print(f"1..{len(results)}")
-    return int(any(results.values()))
+    })
 
 
 if __name__ == "__main__":

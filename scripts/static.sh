@@ -10,7 +10,8 @@
 #   shell       shellcheck on all scripts
 #   python      flake8 and mypy on Python, except for the files in old_python
 #   lua         luacheck on the dissector
-#   layers      each source directory uses only those below it (scripts/layers.txt)
+#   layers      each source directory uses only those below it (scripts/layers.txt), and each
+#               list and mechanism has one place (scripts/one-place.py)
 #   netlink     the module accepts what its netlink specification says
 #   mutants     the patterns in selftests/mutants still match the source that they mutate
 #
@@ -166,7 +167,10 @@ clang()
 # each CPU. WHAT describes the files in the TAP result.
 style()
 {
-	files_of "$1" | xargs -r -P "$(nproc)" -n 8 perl "$linux/scripts/checkpatch.pl" --no-tree --terse \
+	# Run a copy without the list of misspellings, which is searched for although it is ignored.
+	mkdir -p "$out/$1" && : >"$out/$1/spelling.txt"
+	cp "$linux"/scripts/{checkpatch.pl,const_structs.checkpatch} "$out/$1"
+	files_of "$1" | xargs -r -P "$(nproc)" -n 8 perl "$out/$1/checkpatch.pl" --no-tree --terse \
 		--show-types --no-summary "${@:3}" -f >"$out/$1.log" 2>&1
 	result $? "checkpatch: $2" "$out/$1.log"
 }
@@ -255,6 +259,8 @@ layers()
 {
 	scripts/layers.py >"$out/layers.log" 2>&1
 	result $? 'layers: each directory uses only those below it' "$out/layers.log"
+	python3 -B scripts/one-place.py >"$out/one-place.log" 2>&1
+	result $? 'layers: each list and mechanism has one place' "$out/one-place.log"
 }
 
 netlink()
