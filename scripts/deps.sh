@@ -17,7 +17,7 @@
 #   etcd    etcd, its Go tests and Patroni, for the long tests of pbft-etcd
 #   profile perf, for bench-profile
 #   tracing perf and bpftrace, for check-tracing
-#   docs    Sphinx, for htmldocs
+#   docs    Sphinx and mandoc, for htmldocs
 #   editor  bear, for compile_commands.json
 #   check   what `make check` needs, which includes all groups except peers, etcd, profile,
 #           tracing, editor, arm64 and debian13
@@ -42,7 +42,7 @@ install='dkms openssl lintian mmdebstrap'
 deb="$build debhelper dh-dkms dh-python dpkg-dev python3"
 torture="$build python3 iproute2 util-linux mount git"
 arm64='gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-system-arm mmdebstrap'
-docs='python3-sphinx python3-myst-parser'
+docs='python3-sphinx python3-myst-parser mandoc'
 bench='valgrind gnuplot-nox python3'
 peers='etcd-server nghttp2-client busybox-static'
 etcd='etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3 patroni python3-etcd

@@ -40,7 +40,7 @@ kcsan) skips="$skips\|no kprobes" ;;
 lite) skips='no KCOV' ;;
 esac
 # The test quickstart.sh runs the commands on this page.
-page=Documentation/start/install.rst:/Documentation/start/install.rst
+page=Documentation/operate/by-hand.rst:/Documentation/operate/by-hand.rst
 settings="ALLOW_SKIP=\"$skips\""
 if [ -n "${FLAVOUR-}" ]; then
 	KVER=$(scripts/kernels/build.sh --version "$FLAVOUR") || exit 1

@@ -7,10 +7,15 @@ PATH=$bin:$PATH
 unset http_proxy all_proxy ALL_PROXY
 
 # Wrap pbftctl to record any failure, because a loop on the page returns only its last command's
-# status. Wrap pbftd to record its pid, so that the daemons are killed when the test ends.
+# status.
 pbftctl() { timeout 200 pbftctl "$@" || { rc=$? && : >failed && return "$rc"; }; }
-pbftd() { sh -c 'echo $$ >>daemons; exec pbftd "$@"' sh "$@"; }
-trap 'xargs -r -I @ sh -c "[ ! /proc/@/cwd -ef . ] || kill @" <daemons; finish' EXIT
+trap 'jobs -p >daemons; pids="$pids $(cat daemons)"; finish' EXIT
+
+commands_of()
+{
+	sed -n '/^    \$ /{:more; /\\$/{N; b more}; s/\\\n *//g; s/^    \$ //p}' \
+		"$USER_TEST/Documentation/$1"
+}
 
 typed()
 {
@@ -19,15 +24,15 @@ typed()
 }
 
 # follow_page PAGE PORTS FUNCTION: call FUNCTION for each command of the page, with the command in
-# $line, and then end the test. Skip it if a port that matches the pattern PORTS is in use.
+# $line, and then end the test. Commands that are in the file "commands" already come first.
+# Skip it if a port that matches the pattern PORTS is in use.
 follow_page()
 {
 	if ss -Hlntu | grep -qE ":($2) "; then
 		skip "$1" "its ports are in use, and this test has no network of its own"
 		done_testing
 	fi
-	sed -n '/^    \$ /{:more; /\\$/{N; b more}; s/\\\n *//g; s/^    \$ //p}' \
-		"$USER_TEST/Documentation/$1" >commands
+	commands_of "$1" >>commands
 	while IFS= read -r line <&3; do
 		"$3"
 		ok $? "$(printf %s "$line" | tr -d '\134')"

@@ -1,17 +1,17 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Runs the commands in "Starting by hand" of install.rst verbatim, on four simulated machines with
-# the addresses used there. Only the commands that build and install are omitted.
+# Runs the commands in "First start" of by-hand.rst verbatim, on four simulated machines with
+# the addresses used there.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../../lib.sh"
 
-PAGE=$(dirname "$0")/../../../Documentation/start/install.rst
+PAGE=$(dirname "$0")/../../../Documentation/operate/by-hand.rst
 
 # block N: print the Nth block of commands in that section of the page
 block()
 {
 	awk -v want="$1" '
-		/^===/ { inside = title == "Starting by hand" }
+		/^===/ { inside = title == "First start" }
 		{ title = $0 }
 		inside && /^    / { n += !within; if (n == want) print }
 		{ within = /^    / }' "$PAGE"
@@ -32,17 +32,17 @@ machine()
 	mkdir -p "$T/m$1/lib" && cp "$T/cluster.conf" "$T/keys/replica-$1.key" "$T/m$1" || return 1
 	{
 		echo "set -e; i=$1; cd '$T/m$1'; mount --bind lib /var/lib"
-		block 3
+		block 2
 		echo "echo \$! >pid"
 	} >"$T/m$1/commands"
 	background "machine$1" ip netns exec "$NS$1" sh "$T/m$1/commands"
 }
 
-check "install.rst is readable" test -r "$PAGE"
+check "by-hand.rst is readable" test -r "$PAGE"
 need_module
 make_net 4
 cd "$T" || exit 1
-block 2 >"$T/genconf"
+block 1 >"$T/genconf"
 check "the manual's commands create the keys and the cluster file" sh "$T/genconf"
 for id in 0 1 2 3; do
 	machine $id
@@ -53,7 +53,7 @@ for id in 0 1 2 3; do
 	check_is "the manual's commands start replica $id" $? 0
 done
 cp keys/client-100.key .
-block 4 >"$T/client"
+block 3 >"$T/client"
 check_is "a client is served" "$(in_ns c sh "$T/client" | tail -n 1)" hello
 for id in 0 1 2 3; do
 	in_ns $id pbftctl del r

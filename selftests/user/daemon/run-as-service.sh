@@ -131,7 +131,7 @@ if ! unshare -m mount --bind etc /etc 2>/dev/null; then
 	done_testing
 fi
 
-# Do the first start as operation.rst describes it, and then let the service take over.
+# Do the first start as by-hand.rst describes it, and then let the service take over.
 for i in 0 1 2 3; do
 	cp cluster.conf etc/pbft/r$i.conf
 	cp keys/replica-$i.key etc/pbft/r$i.key

@@ -1,9 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Run each command of Documentation/operate/members.rst verbatim, in one shell.
+# Run each command of Documentation/operate/members.rst verbatim, on the guide's first cluster.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libpage.sh
 . "$USER_TEST/selftests/user/libpage.sh"
 
-follow_page operate/members.rst '710[0-4]' typed
+commands_of operate/guide.rst | sed '/--voting/q' >commands
+follow_page operate/members.rst '710[0-4]|970[0-3]' typed

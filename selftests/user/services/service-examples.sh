@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The services that the README and the examples show run as they are, with `make try`.
+# The services that the manual and the examples show run as they are, with `make try`.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/services.sh
@@ -18,12 +18,11 @@ try()
 }
 gave() { [ "$(cat out)" = "$1" ] || { sed 's/^/# /' out && false; }; }
 
-mkdir readme
-awk '/^```/ { if (code ~ /service\.run/) printf "%s", code; code = ""; next }
-	{ code = code $0 "\n" }' "$USER_TEST/README.md" >readme/counter.py
-chmod +x readme/counter.py
-try readme/counter.py visits visits
-check "the README's service starts and finds the package" gave 1,2
+mkdir manual
+sed -n '/^    #!/,/service\.run/s/^    //p' "$USER_TEST/Documentation/develop/services.rst" >manual/counter.py
+chmod +x manual/counter.py
+try manual/counter.py visits visits
+check "the manual's service starts and finds the package" gave 1,2
 
 try "$USER_TEST/userspace/python/examples/ledger.py" 'pay 101 5'
 check "an example of the Python package starts and finds the package" \

@@ -10,17 +10,23 @@
 all_follow()
 {
 	last=$(pbft-kv status --json | sed -n 's/.*"last_exec": \([0-9]*\).*/\1/p' | sort -n | tail -n 1)
-	for id in 0 1 2 3; do pbftctl wait "./r$id" --seq "$last" || return 1; done
+	for m in m?; do pbftctl wait "./$m" --seq "$last" || return 1; done
+}
+
+shows_versions()
+{
+	typed && [ "$(grep -c " $(pbftctl --version | cut -d ' ' -f 2) user$" messages)" = 4 ]
 }
 
 run_line()
 {
 	case $line in
-	'pbftctl cluster'* | 'pbft-kv status') within 120 typed ;;	# retry during a view change
+	# Retry during a view change.
+	'pbftctl cluster'* | 'pbft-kv status') within 120 shows_versions ;;
 	'pbftctl doctor'*) typed; grep -q 'Replica 3 .* has been silent' messages ;;
 	'pbft-kv get'*) typed && [ "$(cat messages)" = hello ] && within 120 all_follow ;;
 	*) typed ;;
 	esac
 }
 
-follow_page operate/guide.rst '700[0-3]|7013|970[0-3]' run_line
+follow_page operate/guide.rst '970[0-4]|710[0-4]' run_line
