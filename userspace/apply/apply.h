@@ -56,7 +56,7 @@ struct pbft_apply {
 	 */
 	bool wants_cluster_version;
 	bool wakes_voter;	/* the daemon should check at once whether it has a vote to submit */
-	/* The voters have agreed on @limit through the log (limit.c). */
+	/* The voters have agreed on st->limit through the log (limit.c). */
 	bool limit_replicated;
 	/*
 	 * How many requests of open (unregistered) clients this process has examined. Voters submit

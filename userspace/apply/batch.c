@@ -117,8 +117,7 @@ static int plan_alloc(struct pbft_store *st, struct plan *p, const struct pbft_s
 	p->due = malloc((count + packed + 1) * sizeof(*p->due));
 	if (p->due && (p->packed || !packed))
 		return 0;
-	snprintf(st->err, sizeof(st->err), "out of memory for a batch");
-	return -ENOMEM;
+	return pbft_store_no_memory(st, "a batch");
 }
 
 /*
@@ -296,10 +295,8 @@ static int answer_req(struct pbft_execution *x, const struct pbft_store_req *req
 	struct pbft_store *st = x->st;
 	int ret;
 
-	if (results_reserve(res)) {
-		snprintf(st->err, sizeof(st->err), "out of memory for results");
-		return -ENOMEM;
-	}
+	if (results_reserve(res))
+		return pbft_store_no_memory(st, "results");
 	switch (r->verdict) {
 	case PBFT_SESSION_REPEAT:
 		ret = repeat_reply(st, req->client, req->t, res);
@@ -376,17 +373,12 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 
 	if (err)
 		return err;
-	if (count > PBFT_BATCH_MAX) {
-		snprintf(st->err, sizeof(st->err), "a batch exceeds the maximum number of requests");
-		return -EINVAL;
-	}
-	if (head->seq != st->head.seq + 1) {
-		snprintf(st->err, sizeof(st->err),
-			 "%s: batch %llu does not follow the last executed batch, %llu",
-			 st->opts.dir, (unsigned long long)head->seq,
-			 (unsigned long long)st->head.seq);
-		return -EINVAL;
-	}
+	if (count > PBFT_BATCH_MAX)
+		return pbft_store_error(st, -EINVAL, "a batch exceeds the maximum number of requests");
+	if (head->seq != st->head.seq + 1)
+		return pbft_store_error(st, -EINVAL, "%s: batch %llu does not follow the last executed batch, %llu",
+					st->opts.dir, (unsigned long long)head->seq,
+					(unsigned long long)st->head.seq);
 	err = pbft_store_members_batch(st, head) ?: pbft_store_limit_load(st) ?:
 	      pbft_store_version_batch(st) ?: execute_batch(st, head, reqs, count, res);
 	if (!err)

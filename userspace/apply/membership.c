@@ -15,8 +15,7 @@
 
 static int no_memory(struct pbft_store *st)
 {
-	snprintf(st->err, sizeof(st->err), "out of memory for the members");
-	return -ENOMEM;
+	return pbft_store_no_memory(st, "the members");
 }
 
 static int damaged(struct pbft_store *st)

@@ -122,7 +122,9 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
  */
 static bool may_wait(const struct pbft_op *op)
 {
-	return op->immutable || (op->st->apply->waiters && op->st->apply->waiters->wanted.kind != PBFT_WAIT_NONE);
+	const struct pbft_waiters *ws = op->st->apply->waiters;
+
+	return op->immutable || (ws && ws->wanted.kind != PBFT_WAIT_NONE);
 }
 
 void pbft_offer_read(const struct pbft_op *op)

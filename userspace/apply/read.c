@@ -49,10 +49,8 @@ int pbft_recent_start(struct pbft_store *st)
 	if (st->apply->recent)
 		return 0;
 	st->apply->recent = calloc(1, sizeof(*st->apply->recent));
-	if (!st->apply->recent) {
-		snprintf(st->err, sizeof(st->err), "out of memory for reads");
-		return -ENOMEM;
-	}
+	if (!st->apply->recent)
+		return pbft_store_no_memory(st, "reads");
 	begin(st->apply->recent, st->head.seq);
 	return 0;
 }

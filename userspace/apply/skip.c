@@ -37,16 +37,15 @@ static int load(struct pbft_store *st)
 		return err;
 	if (err)
 		v.mv_size = 0;
-	if (v.mv_size % sizeof(*st->apply->skipped) || v.mv_size > SKIPPED_MAX * sizeof(*st->apply->skipped))
+	if (v.mv_size % sizeof(struct pbft_skipped) ||
+	    v.mv_size > SKIPPED_MAX * sizeof(struct pbft_skipped))
 		return pbft_store_damaged(st, "the list of operations to skip is malformed");
-	st->apply->skipped = malloc(SKIPPED_MAX * sizeof(*st->apply->skipped));
-	if (!st->apply->skipped) {
-		snprintf(st->err, sizeof(st->err), "out of memory for operations to skip");
-		return -ENOMEM;
-	}
+	st->apply->skipped = malloc(SKIPPED_MAX * sizeof(struct pbft_skipped));
+	if (!st->apply->skipped)
+		return pbft_store_no_memory(st, "operations to skip");
 	if (v.mv_size)
 		memcpy(st->apply->skipped, v.mv_data, v.mv_size);
-	st->apply->n_skipped = v.mv_size / sizeof(*st->apply->skipped);
+	st->apply->n_skipped = v.mv_size / sizeof(struct pbft_skipped);
 	return 0;
 }
 
@@ -63,6 +62,7 @@ static bool is_listed(const struct pbft_store *st, u64 seq, u32 number)
 
 int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
 {
+	struct pbft_apply *a = st->apply;
 	int err = load(st);
 
 	if (err || is_listed(st, seq, number))
@@ -71,12 +71,12 @@ int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
 		pbft_log(LOG_WARNING,
 			 "--skip %llu.%u has no effect here, because this replica has already executed that batch: unless it skipped the operation then, its state will diverge from replicas that skip it",
 			 (unsigned long long)seq, number);
-	if (st->apply->n_skipped == SKIPPED_MAX)	/* the list is full: drop its oldest entry */
-		memmove(st->apply->skipped, st->apply->skipped + 1, --st->apply->n_skipped * sizeof(*st->apply->skipped));
-	st->apply->skipped[st->apply->n_skipped++] = (struct pbft_skipped){ cpu_to_le64(seq), cpu_to_le32(number) };
+	if (a->n_skipped == SKIPPED_MAX)	/* the list is full: drop its oldest entry */
+		memmove(a->skipped, a->skipped + 1, --a->n_skipped * sizeof(*a->skipped));
+	a->skipped[a->n_skipped++] = (struct pbft_skipped){ cpu_to_le64(seq), cpu_to_le32(number) };
 	return pbft_store_begin(st) ?:
-	       pbft_store_put(st, st->meta, NAME, sizeof(NAME) - 1, st->apply->skipped,
-			      st->apply->n_skipped * sizeof(*st->apply->skipped)) ?:
+	       pbft_store_put(st, st->meta, NAME, sizeof(NAME) - 1, a->skipped,
+			      a->n_skipped * sizeof(*a->skipped)) ?:
 	       pbft_store_commit(st);
 }
 

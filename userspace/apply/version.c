@@ -60,11 +60,10 @@ int pbft_store_version_select(struct pbft_store *st)
 		st->service = next->version == v.active ? next : st->opts.service;
 		return 0;
 	}
-	snprintf(st->err, sizeof(st->err),
-		 "batch %llu needs version %llu of the service %s, and this daemon has version %u: give the old program to --service, and the new one to --next-service",
-		 (unsigned long long)st->head.seq + 1, (unsigned long long)v.active,
-		 st->service->name, st->service->version);
-	return -EINVAL;
+	return pbft_store_error(st, -EINVAL, "batch %llu needs version %llu of the service %s, and this daemon has version %u: give the old program to --service, and the new one to --next-service",
+				(unsigned long long)st->head.seq + 1,
+				(unsigned long long)v.active, st->service->name,
+				st->service->version);
 }
 
 int pbft_store_version_batch(struct pbft_store *st)

@@ -168,7 +168,8 @@ static int run_event_loop(struct daemon *d, bool ready)
 		t = time_left(d, now);
 		if (n > 0 && now - waited < SIGNAL_INTERVAL && idle_wait(d, t))
 			continue;
-		if (pbft_tasks_wait(d, d->backend->ops->fd(d->backend), now < busy_until ? 0 : t, false))
+		if (pbft_tasks_wait(d, d->backend->ops->fd(d->backend), now < busy_until ? 0 : t,
+				    false))
 			return 0;
 		waited = now;
 	}

@@ -156,10 +156,8 @@ int pbft_store_root(struct pbft_store *st, struct pbft_digest *root)
 	bool changed[PBFT_TREE_MIDS], mine = pbft_store_idle(st);
 	int err;
 
-	if (!tree) {
-		snprintf(st->err, sizeof(st->err), "out of memory");
-		return -ENOMEM;
-	}
+	if (!tree)
+		return pbft_store_error(st, -ENOMEM, "out of memory");
 	err = pbft_wcache_drain(st);
 	*tree = st->tree;
 	if (!err)
@@ -205,10 +203,8 @@ int pbft_store_take_snapshot(struct pbft_store *st, u64 seq)
 	struct pbft_snapshot *s = calloc(1, sizeof(*s));
 	int rc;
 
-	if (!s) {
-		snprintf(st->err, sizeof(st->err), "out of memory for a snapshot");
-		return -ENOMEM;
-	}
+	if (!s)
+		return pbft_store_no_memory(st, "a snapshot");
 	s->seq = seq;
 	s->view.summed = st->summed;
 	s->tree = st->tree;

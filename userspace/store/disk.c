@@ -32,8 +32,7 @@ int pbft_store_error_cause(const struct pbft_store *st, int rc)
 
 static int refuse(struct pbft_store *st, int rc)
 {
-	snprintf(st->err, sizeof(st->err), "%s: %s", st->opts.dir, strerror(rc));
-	return -rc;
+	return pbft_store_error(st, -rc, "%s: %s", st->opts.dir, strerror(rc));
 }
 
 /*

@@ -117,8 +117,7 @@ int pbft_store_flush(struct pbft_store *st)
 
 static int refuse(struct pbft_store *st, int err, const char *why)
 {
-	snprintf(st->err, sizeof(st->err), "%s: %s", st->opts.dir, why);
-	return err;
+	return pbft_store_error(st, err, "%s: %s", st->opts.dir, why);
 }
 
 static int write_identity(struct pbft_store *st, u32 format)
@@ -182,25 +181,20 @@ static int check_identity(struct pbft_store *st)
 	if (err || v.mv_size != sizeof(*rec) ||
 	    memcmp(rec->magic, FORMAT_MAGIC, sizeof(rec->magic)))
 		return refuse(st, -EINVAL, "this is not a database of pbftd");
-	if (le32_to_cpu(rec->version) < FORMAT_KV || le32_to_cpu(rec->version) > FORMAT_VERSIONED) {
-		snprintf(st->err, sizeof(st->err),
-			 "%s: the database has format %u, this program knows formats %u to %u",
-			 o->dir, le32_to_cpu(rec->version), FORMAT_KV, FORMAT_VERSIONED);
-		return -EINVAL;
-	}
+	if (le32_to_cpu(rec->version) < FORMAT_KV || le32_to_cpu(rec->version) > FORMAT_VERSIONED)
+		return pbft_store_error(st, -EINVAL, "%s: the database has format %u, this program knows formats %u to %u",
+					o->dir, le32_to_cpu(rec->version), FORMAT_KV,
+					FORMAT_VERSIONED);
 	st->summed = le32_to_cpu(rec->version) == FORMAT_SUMMED;
 	named = le32_to_cpu(rec->version) >= FORMAT_SUMMED ?
 		!pbft_store_get(st, st->txn, st->meta, "service", 7, &v) :
 		le32_to_cpu(rec->version) == FORMAT_SERVICE;
 	if (!o->cluster)
 		return 0;
-	if (le64_to_cpu(rec->cluster) != o->cluster) {
-		snprintf(st->err, sizeof(st->err),
-			 "%s: the database belongs to cluster 0x%llx, not to 0x%llx",
-			 o->dir, (unsigned long long)le64_to_cpu(rec->cluster),
-			 (unsigned long long)o->cluster);
-		return -EINVAL;
-	}
+	if (le64_to_cpu(rec->cluster) != o->cluster)
+		return pbft_store_error(st, -EINVAL, "%s: the database belongs to cluster 0x%llx, not to 0x%llx",
+					o->dir, (unsigned long long)le64_to_cpu(rec->cluster),
+					(unsigned long long)o->cluster);
 	if (le32_to_cpu(rec->self) == PBFT_SELF_ANY && le32_to_cpu(rec->epoch) == o->epoch)
 		return pbft_store_check_name(st, named) ?:
 		       o->read_only ? 0 : pbft_store_write_identity(st);
@@ -208,11 +202,9 @@ static int check_identity(struct pbft_store *st)
 		st->opts.epoch = le32_to_cpu(rec->epoch);
 		st->opts.self = le32_to_cpu(rec->self);
 	} else if (le32_to_cpu(rec->epoch) != o->epoch || le32_to_cpu(rec->self) != o->self) {
-		snprintf(st->err, sizeof(st->err),
-			 "%s: the database belongs to replica %u in epoch %u, not to replica %u in epoch %u",
-			 o->dir, le32_to_cpu(rec->self), le32_to_cpu(rec->epoch),
-			 o->self, o->epoch);
-		return -EINVAL;
+		return pbft_store_error(st, -EINVAL, "%s: the database belongs to replica %u in epoch %u, not to replica %u in epoch %u",
+					o->dir, le32_to_cpu(rec->self), le32_to_cpu(rec->epoch),
+					o->self, o->epoch);
 	}
 	return pbft_store_check_name(st, named);
 }

@@ -90,10 +90,8 @@ int pbft_store_check_complete(struct pbft_store *st)
 
 	if (err)
 		return err == -ENOENT ? 0 : err;
-	snprintf(st->err, sizeof(st->err),
-		 "%s: the database holds no complete state, because a state transfer has installed only a part of one",
-		 st->opts.dir);
-	return -ENODATA;
+	return pbft_store_error(st, -ENODATA, "%s: the database holds no complete state, because a state transfer has installed only a part of one",
+				st->opts.dir);
 }
 
 int pbft_store_empty_tables(struct pbft_store *st)

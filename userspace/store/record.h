@@ -231,6 +231,9 @@ int pbft_store_save_reply(struct pbft_store *st, u32 client, u64 t, u8 status, c
 			  u32 len);
 int pbft_store_drop_replies(struct pbft_store *st, u32 client);
 
+/* Write a message to st->err, and return @rc. */
+int pbft_store_error(struct pbft_store *st, int rc, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
 /* Set st->err for the LMDB error @rc. Return -ENOSPC for a full map, -ENOMEM, or else -EIO. */
 int pbft_store_fail(struct pbft_store *st, const char *what, int rc);
 /* Write a message about @what to st->err, and return -EIO or -ENOMEM respectively. */

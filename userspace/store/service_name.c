@@ -52,11 +52,9 @@ int pbft_store_check_name(struct pbft_store *st, bool named)
 	}
 	if (is_our_service(st, &name))
 		return 0;
-	snprintf(st->err, sizeof(st->err),
-		 "%s: the database belongs to the service %.*s, not to %s" REMEDY,
-		 st->opts.dir, (int)name.mv_size, (const char *)name.mv_data,
-		 pbft_store_service_name(st));
-	return -EINVAL;
+	return pbft_store_error(st, -EINVAL, "%s: the database belongs to the service %.*s, not to %s" REMEDY,
+				st->opts.dir, (int)name.mv_size, (const char *)name.mv_data,
+				pbft_store_service_name(st));
 }
 
 int pbft_store_stored_name(struct pbft_store *st, char name[PBFT_SERVICE_NAME_MAX + 1])
@@ -93,8 +91,7 @@ int pbft_store_check_state(struct pbft_store *st)
 	}
 	if (is_our_service(st, &name))
 		return 0;
-	snprintf(st->err, sizeof(st->err),
-		 "%s: the other replicas have the service %.*s, and this one %s" REMEDY, st->opts.dir,
-		 (int)name.mv_size, (const char *)name.mv_data, pbft_store_service_name(st));
-	return -EINVAL;
+	return pbft_store_error(st, -EINVAL, "%s: the other replicas have the service %.*s, and this one %s" REMEDY,
+				st->opts.dir, (int)name.mv_size, (const char *)name.mv_data,
+				pbft_store_service_name(st));
 }

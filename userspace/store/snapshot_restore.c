@@ -265,11 +265,8 @@ static int index_add(struct restore *re, const struct pbft_undo_rec *rec)
 		u32 cap = p->cap * 2 + 1024;
 		void *c = p->cap < U32_MAX / 4 ? realloc(p->c, cap * sizeof(*p->c)) : NULL;
 
-		if (!c) {
-			snprintf(re->st->err, sizeof(re->st->err),
-				 "out of memory for the undo log");
-			return -ENOMEM;
-		}
+		if (!c)
+			return pbft_store_no_memory(re->st, "the undo log");
 		p->c = c;
 		p->cap = cap;
 	}
@@ -419,10 +416,8 @@ static int restore_snapshot(struct restore *re, const struct found *f)
 	struct pbft_snapshot *s = calloc(1, sizeof(*s));
 	int err;
 
-	if (!s) {
-		snprintf(st->err, sizeof(st->err), "out of memory for a snapshot");
-		return -ENOMEM;
-	}
+	if (!s)
+		return pbft_store_no_memory(st, "a snapshot");
 	s->seq = f->seq;
 	s->view.txn = re->past->txn;
 	s->view.past = re->past;
@@ -481,10 +476,8 @@ int pbft_snapshots_restore(struct pbft_store *st)
 	if (!st->undo.dbi)
 		return 0;	/* an earlier release's database, which has no undo log */
 	past = calloc(1, sizeof(*past));
-	if (!past) {
-		snprintf(st->err, sizeof(st->err), "out of memory for the undo log");
-		return -ENOMEM;
-	}
+	if (!past)
+		return pbft_store_no_memory(st, "the undo log");
 	rc = pbft_store_begin_read(st, &past->txn, "begin a transaction");
 	if (rc) {
 		free(past);

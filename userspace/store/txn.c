@@ -1,20 +1,28 @@
 // SPDX-License-Identifier: GPL-2.0
 /* LMDB's transactions and errors, and access to single records. */
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
 #include "cache.h"
 #include "sums.h"
 
+int pbft_store_error(struct pbft_store *st, int rc, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(st->err, sizeof(st->err), fmt, ap);
+	va_end(ap);
+	return rc;
+}
+
 int pbft_store_fail(struct pbft_store *st, const char *what, int rc)
 {
 	rc = pbft_store_error_cause(st, rc);
-	if (rc == MDB_MAP_FULL) {
-		snprintf(st->err, sizeof(st->err),
-			 "%s: cannot map %zu bytes of address space for the database: is there a limit (ulimit -v)?",
-			 st->opts.dir, st->opts.space);
-		return -ENOSPC;
-	}
+	if (rc == MDB_MAP_FULL)
+		return pbft_store_error(st, -ENOSPC, "%s: cannot map %zu bytes of address space for the database: is there a limit (ulimit -v)?",
+					st->opts.dir, st->opts.space);
 	snprintf(st->err, sizeof(st->err), "%s: cannot %s: %s", st->opts.dir, what,
 		 mdb_strerror(rc));
 	return rc == ENOMEM ? -ENOMEM : rc == ENOSPC || rc == EDQUOT || rc == EFBIG ? -ENOSPC : -EIO;
@@ -22,15 +30,12 @@ int pbft_store_fail(struct pbft_store *st, const char *what, int rc)
 
 int pbft_store_damaged(struct pbft_store *st, const char *what)
 {
-	snprintf(st->err, sizeof(st->err), "%s: the database is damaged: %s",
-		 st->opts.dir, what);
-	return -EIO;
+	return pbft_store_error(st, -EIO, "%s: the database is damaged: %s", st->opts.dir, what);
 }
 
 int pbft_store_no_memory(struct pbft_store *st, const char *what)
 {
-	snprintf(st->err, sizeof(st->err), "out of memory for %s", what);
-	return -ENOMEM;
+	return pbft_store_error(st, -ENOMEM, "out of memory for %s", what);
 }
 
 /* ---- transactions ----------------------------------------------------- */

@@ -46,12 +46,13 @@ static int no_memory(struct pbft_node_config *p)
 /* ---- votes of earlier runs ------------------------------------------------------------- */
 
 /*
- * If the file @name holds our vote to skip an operation, record that operation in st->apply->withheld so
+ * If the file @name holds our vote to skip an operation, record that operation as withheld, so
  * that we do not execute it. Keep only the latest such operation. Earlier votes are all decided,
  * because a replica does not execute past an operation whose vote is undecided.
  */
 static int load_vote(struct pbft_node_config *p, struct pbft_store *st, const char *name)
 {
+	struct pbft_withheld *w = &st->apply->withheld;
 	struct pbft_cert *s;
 	struct pbft_cert_id cert_id;
 	u64 seq;
@@ -61,9 +62,8 @@ static int load_vote(struct pbft_node_config *p, struct pbft_store *st, const ch
 		return 0;
 	seq = le64_to_cpu(cert_id.batch);
 	rc = pbft_node_load_cert(p, cert_id, &s);
-	if (s && (seq > st->apply->withheld.seq || (seq == st->apply->withheld.seq &&
-					     le16_to_cpu(cert_id.operation) > st->apply->withheld.number)))
-		st->apply->withheld = (struct pbft_withheld){ seq, le16_to_cpu(cert_id.operation) };
+	if (s && (seq > w->seq || (seq == w->seq && le16_to_cpu(cert_id.operation) > w->number)))
+		*w = (struct pbft_withheld){ seq, le16_to_cpu(cert_id.operation) };
 	free(s);
 	return rc;
 }

@@ -39,10 +39,8 @@ static int copy_slot(struct pbft_frontend_state *h, struct pbft_store_open_table
 	if (err)
 		return err;
 	bytes = realloc(p->result, res.len + 1);
-	if (!bytes) {
-		snprintf(b->st->err, sizeof(b->st->err), "out of memory for the results of open clients");
-		return -ENOMEM;
-	}
+	if (!bytes)
+		return pbft_store_no_memory(b->st, "the results of open clients");
 	p->result = memcpy(bytes, res.data, res.len);
 	p->len = res.len;
 	p->status = res.status;

@@ -110,12 +110,9 @@ static int stage_empty(struct pbft_xfer *x, u32 page)
 {
 	const struct pbft_tree_node *want = &x->target.page[page];
 
-	if (pbft_page_verify(page, want, NULL, 0)) {
-		snprintf(x->st->err, sizeof(x->st->err),
-			 "the certified state is malformed: page %u has size 0, but not the digest of an empty page",
-			 page);
-		return -EIO;
-	}
+	if (pbft_page_verify(page, want, NULL, 0))
+		return pbft_store_error(x->st, -EIO, "the certified state is malformed: page %u has size 0, but not the digest of an empty page",
+					page);
 	return pbft_store_stage(x->st, page, want, NULL);
 }
 

@@ -165,10 +165,8 @@ static int put_same_value(struct mvcc *m, struct pbft_slice key, const struct mv
 	struct pbft_kv_writer w = { malloc(old->vlen + 1), old->vlen, 0 };
 	int ret;
 
-	if (!w.out) {
-		snprintf(m->op->st->err, sizeof(m->op->st->err), "out of memory for a value");
-		return -ENOMEM;
-	}
+	if (!w.out)
+		return pbft_store_no_memory(m->op->st, "a value");
 	ret = mvcc_write_value(m, old, &w) ?:
 	      mvcc_put_key(m, key, old, (struct pbft_slice){ w.out, w.len }, lease);
 	free(w.out);

@@ -112,10 +112,8 @@ int mvcc_op_commit(struct mvcc *m, struct mvcc_reader *r)
 	if (mvcc_batch_is_full(m))
 		return MVCC_BUSY;
 	request = malloc(len);
-	if (!request) {
-		snprintf(m->op->st->err, sizeof(m->op->st->err), "out of memory for a large request");
-		return -ENOMEM;
-	}
+	if (!request)
+		return pbft_store_no_memory(m->op->st, "a large request");
 	ret = assemble(m, &u, request) ?: erase(m, &u) ?:
 	      mvcc_op_requests(m, &(struct mvcc_reader){ request, len, false });
 	m->op->st->apply->batch_work += len / 64;

@@ -71,10 +71,8 @@ static int punch(struct pbft_store *st, u64 offset, u64 len)
 	mdb_env_get_fd(st->env, &fd);
 	if (!fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, len))
 		return 0;
-	snprintf(st->err, sizeof(st->err),
-		 "%s: cannot free unused space while the replica runs, because the file system cannot punch holes (%s): stop the replica, then run pbftctl compact again",
-		 st->opts.dir, strerror(errno));
-	return -EOPNOTSUPP;
+	return pbft_store_error(st, -EOPNOTSUPP, "%s: cannot free unused space while the replica runs, because the file system cannot punch holes (%s): stop the replica, then run pbftctl compact again",
+				st->opts.dir, strerror(errno));
 }
 
 int pbft_store_reclaim(struct pbft_store *st, u64 *next, u64 ns)
@@ -149,8 +147,6 @@ int pbft_store_rewrite(struct pbft_store *st)
 	st->opts.read_only = true;	/* closing the store must not write to the old file */
 	if (rc || !readers)
 		return rc ? pbft_store_fail(st, "replace the database by a compact copy", rc) : 0;
-	snprintf(st->err, sizeof(st->err),
-		 "%s: cannot replace the database by a compact copy: another program, such as a backup, is reading it",
-		 st->opts.dir);
-	return -EBUSY;
+	return pbft_store_error(st, -EBUSY, "%s: cannot replace the database by a compact copy: another program, such as a backup, is reading it",
+				st->opts.dir);
 }

@@ -190,10 +190,8 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	struct pbft_digest root;
 	int err;
 
-	if (!before) {
-		snprintf(st->err, sizeof(st->err), "out of memory");
-		return -ENOMEM;
-	}
+	if (!before)
+		return pbft_store_error(st, -ENOMEM, "out of memory");
 	/*
 	 * Commit the executed batches first, so that aborting the installation does not lose them.
 	 */

@@ -190,10 +190,8 @@ int pbft_install_merge(struct pbft_install *in)
 	u32 count = 0, i;
 	int err = 0;
 
-	if (!streams) {
-		snprintf(in->st->err, sizeof(in->st->err), "out of memory to install a state");
-		return -ENOMEM;
-	}
+	if (!streams)
+		return pbft_store_error(in->st, -ENOMEM, "out of memory to install a state");
 	for (i = 0; !err && i < PBFT_TREE_SPACE_PAGES; i++) {
 		if (!test_bit(i, in->pages))
 			continue;
