@@ -48,7 +48,7 @@ static u64 time_left(struct daemon *d, u64 now)
 {
 	u64 t = min(d->backend->ops->deadline(d->backend), pbft_app_deadline(d->app));
 
-	t = min(t, pbft_tasks_deadline(d));
+	t = min(t, d->due);
 	return t == U64_MAX ? t : max(t, now) - now;
 }
 
@@ -213,7 +213,7 @@ static int run_standby(struct daemon *d)
 		rc = pbft_tasks_run(d, now);
 		if (!rc && pbft_daemon_endpoint_is_back(d))
 			rc = PBFT_RESTART_REPLICA;
-	} while (!rc && !pbft_tasks_wait(d, -1, max(pbft_tasks_deadline(d), now) - now, false));
+	} while (!rc && !pbft_tasks_wait(d, -1, max(d->due, now) - now, false));
 	return rc;
 }
 

@@ -71,7 +71,7 @@ int main(void)
 	   "a task begins with its scope, unless it is not needed");
 	for (u64 now = 100; now <= 115; now++)
 		pbft_tasks_run(&d, now);
-	ok(calls(&t[0])->runs == 2 && calls(&t[1])->runs == 1 && pbft_tasks_deadline(&d) == 120,
+	ok(calls(&t[0])->runs == 2 && calls(&t[1])->runs == 1 && d.due == 120,
 	   "a task runs at once, and then once in each period");
 	ok(pbft_tasks_pause(&d, 0) && calls(&t[1])->runs == 2 && calls(&t[1])->serves == 1 &&
 	   calls(&t[0])->runs == 2 && t[0].due == 120,

@@ -35,6 +35,8 @@ static int begin(struct daemon *d, struct pbft_task *t)
 	rc = t->ops->begin ? t->ops->begin(t) : 0;
 	if (rc)
 		clear(t);
+	if (t->client || (t->fd >= 0 && !t->ops->serve))
+		d->n_waking = max_t(u32, d->n_waking, t - d->tasks + 1);
 	return min(rc, 0);
 }
 
@@ -69,22 +71,18 @@ static int run(struct pbft_task *t, u64 now)
 
 int pbft_tasks_run(struct daemon *d, u64 now)
 {
+	u64 due = U64_MAX;
+
+	d->due = U64_MAX;
 	for_each_task(t, d) {
 		const int rc = t->eager || now >= t->due ? run(t, now) : 0;
 
 		if (rc)
 			return rc;
-	}
-	return 0;
-}
-
-u64 pbft_tasks_deadline(const struct daemon *d)
-{
-	u64 due = U64_MAX;
-
-	for_each_task(t, d)
 		due = min(due, t->due);
-	return due;
+	}
+	d->due = min(d->due, due);
+	return 0;
 }
 
 bool pbft_tasks_receive(struct daemon *d, u32 peer, const struct pbft_xfer_hdr *h, u32 len)
@@ -92,6 +90,7 @@ bool pbft_tasks_receive(struct daemon *d, u32 peer, const struct pbft_xfer_hdr *
 	for_each_task(t, d) {
 		if (t->state && t->datagram == h->type) {
 			t->ops->receive(t, peer, h, len);
+			d->due = min(d->due, t->due);
 			return true;
 		}
 	}
@@ -102,12 +101,13 @@ bool pbft_tasks_receive(struct daemon *d, u32 peer, const struct pbft_xfer_hdr *
 static bool wait_for_input(struct daemon *d, int fd, u64 ns, bool wakes, bool serves)
 {
 	const struct timespec ts = { ns / NSEC_PER_SEC, ns % NSEC_PER_SEC };
+	const struct pbft_task *end = d->tasks + (serves ? d->n_tasks : d->n_waking);
 	struct pbft_task *owner[1 + 2 * PBFT_TASKS_MAX];
 	struct pollfd p[ARRAY_SIZE(owner)];
 	u32 n = 1;
 
 	p[0] = (struct pollfd){ .fd = fd, .events = POLLIN };
-	for_each_task(t, d) {
+	for (struct pbft_task *t = d->tasks; t < end; t++) {
 		if (t->client && t->client->session && wakes) {
 			p[n] = (struct pollfd){ pbft_client_fd(t->client->session), POLLIN, 0 };
 			owner[n++] = t;

@@ -23,6 +23,8 @@ struct daemon {
 	struct pbft_frontend *frontend;	/* NULL unless open clients are served */
 	struct pbft_task *tasks;	/* in the order in which they run */
 	u32 n_tasks;
+	u32 n_waking;		/* input can make only the first so many tasks due */
+	u64 due;		/* the tasks' next deadline, after pbft_tasks_run() */
 	int sigfd;		/* signalfd for the signals that stop the daemon */
 	int pidfd;		/* the locked pidfile, or -1 */
 	/* An earlier run of pbftd may have executed and answered the batches up to this number. */
@@ -71,7 +73,10 @@ struct pbft_task {
 	u8 datagram;		/* the type of the datagrams that the task exchanges, or 0 */
 	bool eager;
 	u64 due;		/* when to call run(); 0 at begin() */
-	/* Input for @client makes the task due. So does input on @fd, unless the task has serve(). */
+	/*
+	 * begin() may set these two. Input for @client makes the task due. So does input on @fd,
+	 * unless the task has serve().
+	 */
 	struct pbft_self_client *client;
 	int fd;
 	struct daemon *d;
@@ -84,7 +89,6 @@ int pbft_tasks_begin(struct daemon *d, enum pbft_scope scope);
 void pbft_tasks_end(struct daemon *d, enum pbft_scope scope);
 /* Run the tasks that are due, up to the first one that does not return 0. Return its result. */
 int pbft_tasks_run(struct daemon *d, u64 now);
-u64 pbft_tasks_deadline(const struct daemon *d);
 /* Pass a datagram with a valid header to the task of its type. Return false if there is none. */
 bool pbft_tasks_receive(struct daemon *d, u32 peer, const struct pbft_xfer_hdr *h, u32 len);
 /*
