@@ -43,14 +43,6 @@ def run(argv: Sequence[object], limit: float = LIMIT, **more: Any) -> str:
     return str(done.stdout)
 
 
-def wait_for(what: str, condition: Callable[[], bool]) -> None:
-    end = time.monotonic() + 300
-    while not condition():
-        if time.monotonic() > end:
-            raise Failed(f"{what} has not started")
-        time.sleep(0.05)
-
-
 def free_ports(count: int, kind: socket.SocketKind) -> list[int]:
     with ExitStack() as held:
         sockets = [held.enter_context(socket.socket(type=kind)) for _ in range(count)]
@@ -91,12 +83,16 @@ class Servers:
                                                    stdin=subprocess.DEVNULL, env=env)
         self.stack.callback(stop, self.processes[log])
 
+    def wait_for(self, log: str, started: Callable[[], bool]) -> None:
+        """Wait until the process with this log has @started. Fail at once if it ends."""
+        end = time.monotonic() + 300
+        while not started():
+            if self.processes[log].poll() is not None or time.monotonic() > end:
+                raise Failed(f"a server has not started:\n{(self.dir / log).read_text()[-1500:]}")
+            time.sleep(0.05)
+
     def wait_logged(self, log: str, text: str) -> None:
-        def logged() -> bool:
-            if self.processes[log].poll() is not None:
-                raise Failed(f"a server has ended:\n{(self.dir / log).read_text()[-1500:]}")
-            return text in (self.dir / log).read_text()
-        wait_for(log, logged)
+        self.wait_for(log, lambda: text in (self.dir / log).read_text())
 
 
 class Replicas(Servers):
@@ -148,7 +144,7 @@ class Peer(Servers):
             f"127.0.0.1:{ports[i]}:{ports[i + 4]}" for i in range(4))}
         for i in range(4):
             self.spawn(f"log-{i}", program, "serve", i, env=self.env)
-        wait_for(self.name, lambda: not subprocess.run(
+        self.wait_for("log-0", lambda: not subprocess.run(
             [program, "ready"], env=self.env, capture_output=True, timeout=LIMIT).returncode)
 
     def load(self, work: str, clients: int, warmup: float, seconds: float) -> Result:

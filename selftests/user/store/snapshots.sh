@@ -142,7 +142,7 @@ check "a replica of the split cluster logs that the snapshots differ" \
 stop_all
 rm -rf db.* keys damaged
 old_cluster Heartbeat=5min
-start_all
+start_all --sync always
 kv 100 put key8 changed && caught_up
 stop_all
 sed -i 's/changed/chanGed/g' db.0/data.mdb
