@@ -5,14 +5,16 @@
 /*
  * TASK(name, scope) stands for the struct pbft_task_ops that is called pbft_<name>_task. A type of
  * datagram is at least PBFT_XFER_TASKS, and is never changed or reused.
+ *
+ * Tasks that are eager or have a client come first, so that a busy daemon can skip the others.
  */
 #define TASKS(TASK) \
 	TASK(relay, BOUND), \
 	TASK(manager, MEMBER), \
 	TASK(voter, BOUND), \
-	TASK(reclaim, VOTER), \
 	TASK(usage, VOTER), \
 	TASK(status, VOTER), \
+	TASK(reclaim, VOTER), \
 	TASK(addresses, VOTER), \
 	TASK(file_watch, VOTER), \
 	TASK(reload, MEMBER), \

@@ -78,6 +78,8 @@ int main(void)
 	   "a pause serves requests, and runs only the tasks of the process");
 	ok(!pbft_tasks_wait(&d, -1, 0, true) && !t[0].due && calls(&t[1])->serves == 1,
 	   "on a busy daemon, input makes a task due, but requests wait");
+	pbft_tasks_run(&d, 116);
+	ok(calls(&t[0])->runs == 3, "that task then runs before its period has ended");
 	ok(pbft_tasks_receive(&d, 1, &ours, sizeof(ours)) &&
 	   !pbft_tasks_receive(&d, 1, &other, sizeof(other)) && calls(&t[0])->datagrams == 1,
 	   "a task receives the datagrams of its type");

@@ -35,8 +35,9 @@ static int begin(struct daemon *d, struct pbft_task *t)
 	rc = t->ops->begin ? t->ops->begin(t) : 0;
 	if (rc)
 		clear(t);
-	if (t->client || (t->fd >= 0 && !t->ops->serve))
-		d->n_waking = max_t(u32, d->n_waking, t - d->tasks + 1);
+	d->due = 0;
+	if (t->eager || t->client || (t->fd >= 0 && !t->ops->serve))
+		d->n_hot = max_t(u32, d->n_hot, t - d->tasks + 1);
 	return min(rc, 0);
 }
 
@@ -71,17 +72,19 @@ static int run(struct pbft_task *t, u64 now)
 
 int pbft_tasks_run(struct daemon *d, u64 now)
 {
-	u64 due = U64_MAX;
+	const struct pbft_task *end = d->tasks + d->n_hot;
 
-	d->due = U64_MAX;
-	for_each_task(t, d) {
+	if (now >= d->due) {
+		end = d->tasks + d->n_tasks;
+		d->due = U64_MAX;
+	}
+	for (struct pbft_task *t = d->tasks; t < end; t++) {
 		const int rc = t->eager || now >= t->due ? run(t, now) : 0;
 
 		if (rc)
 			return rc;
-		due = min(due, t->due);
+		d->due = min(d->due, t->due);
 	}
-	d->due = min(d->due, due);
 	return 0;
 }
 
@@ -101,7 +104,7 @@ bool pbft_tasks_receive(struct daemon *d, u32 peer, const struct pbft_xfer_hdr *
 static bool wait_for_input(struct daemon *d, int fd, u64 ns, bool wakes, bool serves)
 {
 	const struct timespec ts = { ns / NSEC_PER_SEC, ns % NSEC_PER_SEC };
-	const struct pbft_task *end = d->tasks + (serves ? d->n_tasks : d->n_waking);
+	const struct pbft_task *end = d->tasks + (serves ? d->n_tasks : d->n_hot);
 	struct pbft_task *owner[1 + 2 * PBFT_TASKS_MAX];
 	struct pollfd p[ARRAY_SIZE(owner)];
 	u32 n = 1;
@@ -124,6 +127,7 @@ static bool wait_for_input(struct daemon *d, int fd, u64 ns, bool wakes, bool se
 
 		if (!p[i].revents)
 			continue;
+		d->due = 0;
 		if (p[i].fd != t->fd || !t->ops->serve)
 			t->due = 0;
 		else if (t->ops->serve(t))

@@ -23,8 +23,8 @@ struct daemon {
 	struct pbft_frontend *frontend;	/* NULL unless open clients are served */
 	struct pbft_task *tasks;	/* in the order in which they run */
 	u32 n_tasks;
-	u32 n_waking;		/* input can make only the first so many tasks due */
-	u64 due;		/* the tasks' next deadline, after pbft_tasks_run() */
+	u32 n_hot;		/* only the first so many are eager, or become due by input */
+	u64 due;		/* no task is due before this time */
 	int sigfd;		/* signalfd for the signals that stop the daemon */
 	int pidfd;		/* the locked pidfile, or -1 */
 	/* An earlier run of pbftd may have executed and answered the batches up to this number. */
