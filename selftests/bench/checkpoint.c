@@ -43,7 +43,7 @@ static void batch(void)
 		};
 	}
 	res.count = 0;
-	res.len = 0;
+	res.bytes.len = 0;
 	check(pbft_store_apply(st, &head, reqs, count, &res) ?: pbft_store_prehash(st));
 }
 

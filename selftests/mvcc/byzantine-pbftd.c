@@ -153,7 +153,7 @@ static int falsify_batch(int err, const struct pbft_store_req *reqs, u32 count,
 	for (u32 i = 0; !err && i < count; i++) {
 		struct pbft_store_result *r = &res->r[res->count - count + i];
 
-		falsify(reqs[i].op, reqs[i].op_len, res->buf + r->off, &r->len);
+		falsify(reqs[i].op, reqs[i].op_len, res->bytes.data + r->off, &r->len);
 	}
 	return err;
 }

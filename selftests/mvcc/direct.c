@@ -74,7 +74,7 @@ static void apply(const struct pbft_store_req *reqs, u32 count)
 	const struct pbft_log_head head = { .seq = direct.st->head.seq + 1, .time = direct.agreed };
 
 	results.count = 0;
-	results.len = 0;
+	results.bytes.len = 0;
 	must(pbft_store_apply(direct.st, &head, reqs, count, &results));
 	direct.largest_batch = max_t(u64, direct.largest_batch, direct.st->apply->batch_work);
 }
@@ -88,7 +88,7 @@ struct mvcc_reader direct_execute(u32 id, const void *op, u32 len)
 		reqs[n] = request(CLIENT + 2, direct.load.data, direct.load.len);
 	reqs[n] = request(id, op, len);
 	apply(reqs, n + 1);
-	return (struct mvcc_reader){ results.buf + results.r[n].off, results.r[n].len, false };
+	return (struct mvcc_reader){ results.bytes.data + results.r[n].off, results.r[n].len, false };
 }
 
 u64 direct_tick(u32 voter, u64 time)
@@ -138,7 +138,7 @@ static u32 run_batch(void)
 	direct.ordered += count;
 	for (u32 i = 0; i < count; i++)
 		finish(list_first_entry(&to_order, struct pending, node), results.r[i].status,
-		       results.buf + results.r[i].off, results.r[i].len);
+		       results.bytes.data + results.r[i].off, results.r[i].len);
 	return count;
 }
 

@@ -100,7 +100,7 @@ static int apply(const struct pbft_log_head *head, const struct pbft_store_req *
 	if (test_undo_mode)
 		err = pbft_tentative_rollback(test_db);
 	res.count = 0;
-	res.len = 0;
+	res.bytes.len = 0;
 	return err ?: pbft_store_apply(test_db, head, req, 1, &res);
 }
 
@@ -111,7 +111,7 @@ struct test_result test_run(const void *op, u32 len)
 	struct test_result r = { 0 };
 
 	res.count = 0;
-	res.len = 0;
+	res.bytes.len = 0;
 	r.err = apply(&head, &req);
 	if (r.err) {
 		printf("# %s\n", test_db->err);
@@ -119,7 +119,7 @@ struct test_result test_run(const void *op, u32 len)
 	}
 	r.status = res.r[0].status;
 	r.len = res.r[0].len;
-	r.data = res.buf + res.r[0].off;
+	r.data = res.bytes.data + res.r[0].off;
 	return r;
 }
 

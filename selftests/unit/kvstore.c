@@ -184,7 +184,7 @@ void test_fill_large(struct pbft_store *st, u32 from, u32 to, u32 size, u8 versi
 			printf("Bail out! %s\n", st->err);
 			exit(1);
 		}
-		res.len = 0;
+		res.bytes.len = 0;
 		res.count = 0;
 	}
 	pbft_store_results_free(&res);

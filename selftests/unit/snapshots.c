@@ -55,7 +55,7 @@ int apply(struct pbft_store *st)
 	head.time = head.seq * 1000;
 	head.chain.b[0] = head.seq;
 	res.count = 0;
-	res.len = 0;
+	res.bytes.len = 0;
 	if (head.seq % 5 == 0)
 		return apply_large(st, &head);
 	if (head.seq % 9 == 1)

@@ -20,15 +20,8 @@
  */
 static int results_reserve(struct pbft_store_results *res)
 {
-	if (res->cap - res->len < 2 * PBFT_OP_MAX) {
-		size_t cap = res->cap * 2 + 4 * PBFT_OP_MAX;
-		u8 *p = realloc(res->buf, cap);
-
-		if (!p)
-			return -ENOMEM;
-		res->buf = p;
-		res->cap = cap;
-	}
+	if (!buf_reserve(&res->bytes, res->bytes.len + 2 * PBFT_OP_MAX))
+		return -ENOMEM;
 	if (res->count == res->capacity) {
 		u32 capacity = res->capacity * 2 + 64;
 		struct pbft_store_result *r = realloc(res->r, capacity * sizeof(*r));
@@ -47,8 +40,8 @@ static void results_add(struct pbft_store_results *res, u8 status, u32 len)
 
 	r->status = status;
 	r->len = len;
-	r->off = res->len;
-	res->len += len;
+	r->off = res->bytes.len;
+	res->bytes.len += len;
 }
 
 /*
@@ -74,7 +67,7 @@ static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 		return 0;
 	}
 	len = v.mv_size - sizeof(*rec);
-	memcpy(res->buf + res->len, rec->data, len);
+	memcpy(res->bytes.data + res->bytes.len, rec->data, len);
 	results_add(res, le32_to_cpu(rec->status), len);
 	return 1;
 }
@@ -262,7 +255,7 @@ static int execute_req(struct pbft_execution *x, const struct pbft_store_req *re
 		       struct planned_request *r, struct pbft_store_results *res)
 {
 	struct pbft_store *st = x->st;
-	u8 *out = res->buf + res->len;
+	u8 *out = res->bytes.data + res->bytes.len;
 	struct pbft_op op;
 	int err = r->new_session ? pbft_store_drop_replies(st, req->client) : 0;
 
@@ -421,7 +414,7 @@ static int stored_result(struct pbft_store *st, const struct pbft_read *read,
 	if (!err && pbft_read_is_session(read)) {
 		const __le64 number = cpu_to_le64(s.session);
 
-		memcpy(res->buf + res->len, &number, sizeof(number));
+		memcpy(res->bytes.data + res->bytes.len, &number, sizeof(number));
 		results_add(res, PBFT_ST_OK, sizeof(number));
 		return 1;
 	}
@@ -467,10 +460,10 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 	    !pbft_epoch_reads(pbft_store_epoch_end(st), st->head.seq) || !may_read(st, read))
 		return 0;
 	if (packed)
-		err = pbft_packed_read(st, &op, res->buf + res->len);
+		err = pbft_packed_read(st, &op, res->bytes.data + res->bytes.len);
 	else
 		err = pbft_execute(st, &op, follows ? PBFT_HANDLER_FOLLOW : PBFT_HANDLER_SERVICE,
-				   res->buf + res->len);
+				   res->bytes.data + res->bytes.len);
 	if (err || op.order)
 		return err;
 	results_add(res, op.status, op.result.len);

@@ -156,7 +156,7 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 	r->read_tags = (struct pbft_tags){ .tag = r->read_tag_buf };
 	r->of_read.len = 0;
 	st->apply->read_result.count = 0;
-	st->apply->read_result.len = 0;
+	st->apply->read_result.bytes.len = 0;
 	ret = pbft_wcache_enforce_limit(st) ?:
 		      pbft_store_execute_read(st, read, &st->apply->read_result, from);
 	if (ret <= 0) {
@@ -165,7 +165,7 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 	}
 	res->status = st->apply->read_result.r[0].status;
 	res->len = st->apply->read_result.r[0].len;
-	res->data = st->apply->read_result.buf;
+	res->data = st->apply->read_result.bytes.data;
 	if (read->op_len + res->len > PBFT_CACHE_ENTRY_MAX)
 		r->read_tags.count = 0;
 	return 1;

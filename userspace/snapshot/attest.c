@@ -81,11 +81,11 @@ void pbft_attest_answer(const struct pbft_store *st, const struct pbft_store_req
 	for (u32 i = 0; i < count; i++) {
 		struct pbft_store_result *r = &res->r[res->count - count + i];
 
-		if (!attests(st, &reqs[i]) || res->cap - res->len < len ||
+		if (!attests(st, &reqs[i]) || res->bytes.cap - res->bytes.len < len ||
 		    (r->status != PBFT_ST_OK && r->status != PBFT_ST_APP_ERROR))
 			continue;
-		*r = (struct pbft_store_result){ .status = PBFT_ST_OK, .len = len, .off = res->len };
-		memcpy(res->buf + res->len, reqs[i].op, len);
-		res->len += len;
+		*r = (struct pbft_store_result){ .status = PBFT_ST_OK, .len = len, .off = res->bytes.len };
+		memcpy(res->bytes.data + res->bytes.len, reqs[i].op, len);
+		res->bytes.len += len;
 	}
 }

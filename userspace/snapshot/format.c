@@ -28,12 +28,12 @@ struct pbft_snap_sum *pbft_snap_sum_new(bool summed)
 		s->summed = calloc(PBFT_TREE_SPACE_PAGES, sizeof(*s->summed));
 	for (u32 i = 0; s && i < PBFT_TREE_PAGES; i++) {
 		pbft_page_sum_start(&s->leaf, i, false);
-		if (s->leaf.nomem || (summed && !s->summed)) {
+		if (s->leaf.rest.lost || (summed && !s->summed)) {
 			pbft_snap_sum_free(s);
 			return NULL;
 		}
 		SHA256_Init(&s->page[i]);
-		SHA256_Update(&s->page[i], s->leaf.buf, s->leaf.len);
+		SHA256_Update(&s->page[i], s->leaf.rest.data, s->leaf.rest.len);
 	}
 	return s;
 }
@@ -83,7 +83,7 @@ int pbft_snap_sum_add(struct pbft_snap_sum *s, struct pbft_snap_entry *r)
 	}
 	pbft_page_sum_start(&s->leaf, r->page, false);
 	pbft_page_sum_add(&s->leaf, r->e.key, r->e.klen, r->e.vlen, &r->vhash);
-	if (s->leaf.nomem)
+	if (s->leaf.rest.lost)
 		return -ENOMEM;
 	leaf = pbft_page_sum_index(&s->leaf, &len);
 	SHA256_Update(&s->page[r->page], leaf, len);

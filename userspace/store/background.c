@@ -23,7 +23,7 @@
 
 struct pbft_background {
 	struct pbft_store writer;	/* the commit thread's own copy of the store */
-	struct pbft_changes changes;	/* the new contents of the changed records */
+	struct buf changes;		/* the new contents of the changed records */
 	u64 oldest;			/* oldest snapshot that the undo log must still cover */
 	pthread_t thread;
 	bool running;			/* the thread has not been joined */
@@ -35,12 +35,12 @@ struct pbft_background {
 	struct pbft_digest root;
 };
 
-static int write_changes(struct pbft_store *st, const struct pbft_changes *c)
+static int write_changes(struct pbft_store *st, const struct buf *c)
 {
 	int err = pbft_store_open_txn(st);
 
-	for (size_t at = 0; !err && at < c->len; at += pbft_undo_rec_len(c->buf + at)) {
-		struct pbft_undo_rec *r = (void *)(c->buf + at);
+	for (size_t at = 0; !err && at < c->len; at += pbft_undo_rec_len(c->data + at)) {
+		struct pbft_undo_rec *r = (void *)(c->data + at);
 		MDB_val key = { le16_to_cpu(r->klen), r->key };
 		MDB_val val = { le32_to_cpu(r->vlen), r->key + key.mv_size };
 
@@ -100,10 +100,8 @@ static int finish(struct pbft_store *st, struct pbft_background *b)
 {
 	copy_from_writer(st, &b->writer);
 	pbft_store_close_reader(st);
-	if (b->changes.cap > CHANGES_KEPT) {
-		free(b->changes.buf);
-		b->changes = (struct pbft_changes){ 0 };
-	}
+	if (b->changes.cap > CHANGES_KEPT)
+		buf_free(&b->changes);
 	b->root = st->tree.root.digest;
 	return b->err ? 0 : pbft_store_take_snapshot(st, b->head.seq);
 }
@@ -213,7 +211,7 @@ void pbft_background_free(struct pbft_store *st)
 		return;
 	pbft_store_join(st);
 	pbft_page_sum_free(&b->writer.sum);
-	free(b->changes.buf);
+	free(b->changes.data);
 	free(b);
 	st->background = NULL;
 }

@@ -233,7 +233,7 @@ int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val 
 /* ---- committing --------------------------------------------------------------------- */
 
 /* Append the changed records to @out, or write them to LMDB if @out is NULL. Mark them clean. */
-static int write_dirty(struct pbft_store *st, struct pbft_changes *out)
+static int write_dirty(struct pbft_store *st, struct buf *out)
 {
 	struct pbft_wcache *c = &st->cache;
 	const u32 n = c->n_dirty;
@@ -258,7 +258,7 @@ int pbft_wcache_drain(struct pbft_store *st)
 	return pbft_store_open_txn(st) ?: write_dirty(st, NULL);
 }
 
-int pbft_wcache_export(struct pbft_store *st, struct pbft_changes *out)
+int pbft_wcache_export(struct pbft_store *st, struct buf *out)
 {
 	return write_dirty(st, out);
 }

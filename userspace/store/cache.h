@@ -69,7 +69,7 @@ int pbft_wcache_drain(struct pbft_store *st);
  * Append the changed records to @out for the background commit thread, and mark them clean. The
  * caller must keep them in the cache until that thread has committed them.
  */
-int pbft_wcache_export(struct pbft_store *st, struct pbft_changes *out);
+int pbft_wcache_export(struct pbft_store *st, struct buf *out);
 /* If the cache is large, evict the records that have already been written to LMDB. */
 void pbft_wcache_trim(struct pbft_store *st);
 /* Empty the cache, discarding any changes that have not been written to LMDB. */

@@ -569,9 +569,9 @@ static void free_store(struct pbft_store *st)
 	pbft_store_close_reader(st);
 	pbft_wcache_free(st);
 	pbft_sums_free(st);
-	free(st->undo.pending.buf);
-	free(st->savepoint.log.buf);
-	free(st->tentative.redo.buf);
+	free(st->undo.pending.data);
+	free(st->savepoint.log.data);
+	free(st->tentative.redo.data);
 	if (st->apply)
 		st->free_apply(st->apply);
 	pbft_members_free(&st->members);

@@ -314,7 +314,7 @@ int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_view *v,
 		       (pbft_tree_page_space(w->page) == PBFT_SPACE_KV ?
 				encode_kv(st, v, key, klen, o) : encode_session(st, v, key, o));
 	pbft_page_sum_start(&st->sum, w->page, false);
-	err = sum_entry(st, v, w, &st->sum) ?: (st->sum.nomem ? -ENOMEM : 0);
+	err = sum_entry(st, v, w, &st->sum) ?: (st->sum.rest.lost ? -ENOMEM : 0);
 	if (err)
 		return err;
 	bytes = pbft_page_sum_index(&st->sum, &len);

@@ -52,8 +52,8 @@ static inline size_t pbft_undo_rec_len(const u8 *rec)
 	return sizeof(*r) + le16_to_cpu(r->klen) + (size_t)le32_to_cpu(r->vlen);
 }
 
-/* Append a record to @c; a NULL @val means that the key does not exist. Return 0 or -ENOMEM. */
-int pbft_changes_add(struct pbft_store *st, struct pbft_changes *c, enum pbft_table table,
+/* Append a struct pbft_undo_rec to @c; a NULL @val means an absent key. Return 0 or -ENOMEM. */
+int pbft_changes_add(struct pbft_store *st, struct buf *c, enum pbft_table table,
 		     const MDB_val *key, const MDB_val *val);
 /*
  * Begin a new snapshot in the undo log, for the state that is about to be committed. Delete the

@@ -24,16 +24,14 @@ static void release(struct pbft_store *st)
 	st->savepoint.log.len = 0;
 }
 
-int pbft_savepoint_take_log(struct pbft_store *st, struct pbft_changes *out)
+int pbft_savepoint_take_log(struct pbft_store *st, struct buf *out)
 {
 	struct pbft_savepoint *s = &st->savepoint;
 	const size_t len = s->log.len - s->mark;
 
-	*out = (struct pbft_changes){ malloc(len + 1), len, len };
-	if (!out->buf)
+	*out = (struct buf){ 0 };
+	if (len && buf_add(out, s->log.data + s->mark, len))
 		return pbft_store_no_memory(st, "a rollback");
-	if (len)
-		memcpy(out->buf, s->log.buf + s->mark, len);
 	s->log.len = s->mark;
 	return 0;
 }
@@ -48,39 +46,33 @@ static int restore_record(struct pbft_store *st, const struct pbft_undo_rec *r)
 }
 
 /* Apply the undo records in reverse order. */
-static int apply_undo(struct pbft_store *st, const struct pbft_changes *c)
+static int apply_undo(struct pbft_store *st, const struct buf *c)
 {
 	const struct pbft_undo_rec **recs;
 	size_t at, n = 0;
 	int err = 0;
 
-	for (at = 0; at < c->len; at += pbft_undo_rec_len(c->buf + at))
+	for (at = 0; at < c->len; at += pbft_undo_rec_len(c->data + at))
 		n++;
 	recs = malloc((n + 1) * sizeof(*recs));
 	if (!recs)
 		return pbft_store_no_memory(st, "a rollback");
-	for (at = 0, n = 0; at < c->len; at += pbft_undo_rec_len(c->buf + at))
-		recs[n++] = (const void *)(c->buf + at);
+	for (at = 0, n = 0; at < c->len; at += pbft_undo_rec_len(c->data + at))
+		recs[n++] = (const void *)(c->data + at);
 	while (!err && n)
 		err = restore_record(st, recs[--n]);
 	free(recs);
 	return err;
 }
 
-static void free_changes(struct pbft_changes *c)
-{
-	free(c->buf);
-	memset(c, 0, sizeof(*c));
-}
-
 /* Roll back to the state before the batch, and save the redo records in @redo. */
-static int rollback_batch(struct pbft_store *st, struct pbft_changes *redo)
+static int rollback_batch(struct pbft_store *st, struct buf *redo)
 {
-	struct pbft_changes back = { 0 };
+	struct buf back = { 0 };
 	int err = pbft_savepoint_take_log(st, &back) ?: apply_undo(st, &back) ?:
 		  pbft_savepoint_take_log(st, redo);
 
-	free_changes(&back);
+	buf_free(&back);
 	if (!err) {
 		swap(st->head, st->tentative.head);
 		swap(st->used, st->tentative.used);
@@ -111,7 +103,7 @@ int pbft_tentative_confirm(struct pbft_store *st)
 		release(st);
 	if (t->where == PBFT_TENTATIVE_SUSPENDED) {
 		err = apply_undo(st, &t->redo);
-		free_changes(&t->redo);
+		buf_free(&t->redo);
 		st->head = t->head;
 		st->used = t->used;
 	}
@@ -123,7 +115,7 @@ int pbft_tentative_rollback(struct pbft_store *st)
 {
 	int err = pbft_tentative_suspend(st);
 
-	free_changes(&st->tentative.redo);
+	buf_free(&st->tentative.redo);
 	st->tentative.where = PBFT_TENTATIVE_NONE;
 	return err;
 }
@@ -143,10 +135,10 @@ void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_savepoint *start)
 
 int pbft_store_op_rollback(struct pbft_store *st, const struct pbft_op_savepoint *start)
 {
-	struct pbft_changes back = { 0 };
+	struct buf back = { 0 };
 	int err = pbft_savepoint_take_log(st, &back) ?: apply_undo(st, &back);
 
-	free_changes(&back);
+	buf_free(&back);
 	/* Discard the undo records that the rollback itself has produced. */
 	st->savepoint.log.len = st->savepoint.mark;
 	st->used = start->used;

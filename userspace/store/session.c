@@ -5,7 +5,7 @@
 
 void pbft_store_results_free(struct pbft_store_results *res)
 {
-	free(res->buf);
+	free(res->bytes.data);
 	free(res->r);
 	memset(res, 0, sizeof(*res));
 }

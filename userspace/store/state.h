@@ -127,12 +127,6 @@ enum pbft_table {
 	PBFT_TABLES,
 };
 
-/* A sequence of struct pbft_undo_rec. */
-struct pbft_changes {
-	u8 *buf;
-	size_t len, cap;
-};
-
 /* The state for writing the undo log, from which snapshots are rebuilt after a restart (undo.c). */
 struct pbft_undo {
 	MDB_dbi dbi;
@@ -142,7 +136,7 @@ struct pbft_undo {
 		u32 part;	/* number of the next chunk of undo records */
 	} pos, committed;
 	struct MDB_cursor *cursor[PBFT_TABLES];	/* per-table cursors of the open transaction */
-	struct pbft_changes pending;	/* undo records that are not written yet */
+	struct buf pending;	/* undo records that are not written yet */
 	bool damaged;		/* the undo log was damaged at startup */
 };
 
@@ -165,7 +159,7 @@ struct pbft_wcache {
 
 /* While a savepoint is active, @log collects the previous contents of each changed record. */
 struct pbft_savepoint {
-	struct pbft_changes log;
+	struct buf log;
 	bool held;
 	size_t mark;		/* offset of the innermost savepoint in @log */
 };
@@ -185,17 +179,16 @@ struct pbft_tentative_batch {
 	 */
 	struct pbft_log_head head;
 	u64 used;
-	struct pbft_changes redo;
+	struct buf redo;
 };
 
 /* Results of one or more batches, kept until they are committed. */
 struct pbft_store_results {
-	u8 *buf;
-	size_t len, cap;
+	struct buf bytes;
 	struct pbft_store_result {
 		u8 status;	/* an enum pbft_reply_status */
 		u32 len;
-		size_t off;	/* offset of the result in @buf */
+		size_t off;	/* offset of the result in @bytes */
 	} *r;
 	u32 count, capacity;
 };

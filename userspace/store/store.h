@@ -67,10 +67,10 @@ int pbft_store_flush(struct pbft_store *st);
 /* Start a savepoint, for a tentative batch or for one operation. */
 void pbft_savepoint_begin(struct pbft_store *st);
 /*
- * Move the undo records that were logged since the savepoint to @out. The caller frees @out->buf.
+ * Move the undo records that were logged since the savepoint to @out. The caller frees @out.
  * Return 0 or -ENOMEM.
  */
-int pbft_savepoint_take_log(struct pbft_store *st, struct pbft_changes *out);
+int pbft_savepoint_take_log(struct pbft_store *st, struct buf *out);
 
 struct pbft_op_savepoint {
 	bool held;

@@ -28,23 +28,16 @@ static void undo_key(u8 key[PBFT_UNDO_KEY], u64 seq, u32 part)
 
 /* ---- collecting undo records --------------------------------------------------- */
 
-int pbft_changes_add(struct pbft_store *st, struct pbft_changes *c, enum pbft_table table,
+int pbft_changes_add(struct pbft_store *st, struct buf *c, enum pbft_table table,
 		     const MDB_val *key, const MDB_val *val)
 {
 	const size_t vlen = val ? val->mv_size : 0;
 	const size_t len = sizeof(struct pbft_undo_rec) + key->mv_size + vlen;
 	struct pbft_undo_rec *rec;
 
-	if (c->cap - c->len < len) {
-		const size_t cap = 2 * c->cap + len + PENDING_MAX;
-		u8 *p = realloc(c->buf, cap);
-
-		if (!p)
-			return pbft_store_no_memory(st, "the undo log");
-		c->buf = p;
-		c->cap = cap;
-	}
-	rec = (void *)(c->buf + c->len);
+	if (!buf_reserve(c, c->len + len))
+		return pbft_store_no_memory(st, "the undo log");
+	rec = (void *)(c->data + c->len);
 	rec->table = table;
 	rec->absent = !val;
 	rec->klen = cpu_to_le16(key->mv_size);
@@ -146,16 +139,16 @@ static int write_chunk(struct pbft_store *st, const u8 *recs, size_t len)
 
 int pbft_undo_flush(struct pbft_store *st)
 {
-	struct pbft_changes *u = &st->undo.pending;
+	struct buf *u = &st->undo.pending;
 	size_t at = 0, from;
 	int err = 0;
 
 	while (!err && at < u->len) {
 		from = at;
 		do {
-			at += pbft_undo_rec_len(u->buf + at);
-		} while (at < u->len && at - from + pbft_undo_rec_len(u->buf + at) <= CHUNK);
-		err = write_chunk(st, u->buf + from, at - from);
+			at += pbft_undo_rec_len(u->data + at);
+		} while (at < u->len && at - from + pbft_undo_rec_len(u->data + at) <= CHUNK);
+		err = write_chunk(st, u->data + from, at - from);
 	}
 	u->len = 0;
 	return err;

@@ -110,7 +110,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	is_poll = reqs[0].op_len > 1 && ((const u8 *)reqs[0].op)[1] == MVCC_OP_EVENTS;
 	fuzz_check(!pbft_store_apply_tentative(st, &head, reqs, count, &res), "%s", st->err);
 	fuzz_check(!answered || is_poll || (read.len == res.r[0].len &&
-					    !memcmp(read.data, res.buf, read.len)),
+					    !memcmp(read.data, res.bytes.data, read.len)),
 		   "a read differs from the ordered operation");
 	for (u32 i = 0; i < count; i++) {
 		fuzz_check(res.r[i].len <= PBFT_OP_MAX, "a result has %u bytes", res.r[i].len);

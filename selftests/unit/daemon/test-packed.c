@@ -22,14 +22,14 @@ static union {
 } packed;
 static u32 packed_len;
 
-/* Execute a batch of one request, whose result is then res.buf. Return its status. */
+/* Execute a batch of one request, whose result is then in res. Return its status. */
 static u8 request(u32 client, u64 session, const void *op, u32 len)
 {
 	const struct pbft_log_head head = { .seq = st->head.seq + 1 };
 	const struct pbft_store_req req = { client, session, 1, op, len };
 
 	res.count = 0;
-	res.len = 0;
+	res.bytes.len = 0;
 	if (pbft_store_apply(st, &head, &req, 1, &res))
 		abort();
 	return res.r[0].status;
@@ -50,7 +50,7 @@ static void offer(u32 client)
 static bool may_pack(u32 client)
 {
 	return execute(client, PBFT_PACKING_QUERY, sizeof(PBFT_PACKING_QUERY) - 1) == PBFT_ST_OK &&
-	       pbft_op_begins_with(res.buf, res.len, PBFT_PACKED_MAGIC);
+	       pbft_op_begins_with(res.bytes.data, res.bytes.len, PBFT_PACKED_MAGIC);
 }
 
 static void begin(u8 first)
@@ -76,7 +76,7 @@ static bool has_key(const char *key)
 	u8 op[32];
 
 	execute(CLIENT + 1, op, pbft_kv_get(op, sizeof(op), key, strlen(key)));
-	return res.buf[0] == PBFT_KV_OK;
+	return res.bytes.data[0] == PBFT_KV_OK;
 }
 
 /* Return entry @n of a packed result. */
@@ -109,7 +109,7 @@ static u8 ready_needs(int version)
 	st->service = pbft_service_named("redis");
 	execute(CLIENT, &op, PBFT_MEMBERS_HEAD + len + (version >= 0));
 	st->service = NULL;
-	return res.len > PBFT_MEMBERS_HEAD ? res.buf[PBFT_MEMBERS_HEAD] : 0;
+	return res.bytes.len > PBFT_MEMBERS_HEAD ? res.bytes.data[PBFT_MEMBERS_HEAD] : 0;
 }
 
 static void enabling(void)
@@ -119,8 +119,8 @@ static void enabling(void)
 	add(pbft_kv_put(next_op(), 64, "early", 5, "", 0));
 	ok(!may_pack(CLIENT) && st->apply->wants_cluster_version,
 	   "a new cluster refuses packing, and notes that a client wants it");
-	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR && res.len == 1 &&
-	   res.buf[0] == PBFT_KV_INVALID && !has_key("early"),
+	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR && res.bytes.len == 1 &&
+	   res.bytes.data[0] == PBFT_KV_INVALID && !has_key("early"),
 	   "before packing is enabled, a packed operation goes to the service unchanged");
 	offer(pbft_limit_id(1, 0));
 	offer(pbft_limit_id(1, 1));
@@ -148,9 +148,9 @@ static void results(void)
 	add(pbft_kv_get(next_op(), 64, "b", 1));
 	for (u32 i = 0; i < 2; i++)
 		ok(request(CLIENT, session, &packed, packed_len) == PBFT_ST_OK &&
-		   is(entry(res.buf, 0), PBFT_ST_OK, 2, 1) &&
-		   is(entry(res.buf, 1), PBFT_ST_APP_ERROR, 1, 1) &&
-		   is(entry(res.buf, 2), PBFT_ST_OK, 1, 7) && res.len == 21,
+		   is(entry(res.bytes.data, 0), PBFT_ST_OK, 2, 1) &&
+		   is(entry(res.bytes.data, 1), PBFT_ST_APP_ERROR, 1, 1) &&
+		   is(entry(res.bytes.data, 2), PBFT_ST_OK, 1, 7) && res.bytes.len == 21,
 		   i ? "a repeated packed request is not executed again" :
 		       "packed operations run past a refusal, and equal results share an entry");
 }
@@ -164,15 +164,15 @@ static void deferred(void)
 	for (u32 i = 0; i < 4; i++)
 		add(pbft_kv_echo(next_op(), 64, 0, i == 2 ? 0 : LARGE + i));
 	execute(CLIENT, &packed, packed_len);
-	ok(is(entry(res.buf, 0), PBFT_ST_OK, 1, LARGE + 1) &&
-	   is(entry(res.buf, 1), PBFT_PACKED_DEFERRED, 1, PBFT_DIGEST_LEN) &&
-	   is(entry(res.buf, 2), PBFT_ST_OK, 1, 1) &&
-	   is(entry(res.buf, 3), PBFT_PACKED_DEFERRED, 1, PBFT_DIGEST_LEN),
+	ok(is(entry(res.bytes.data, 0), PBFT_ST_OK, 1, LARGE + 1) &&
+	   is(entry(res.bytes.data, 1), PBFT_PACKED_DEFERRED, 1, PBFT_DIGEST_LEN) &&
+	   is(entry(res.bytes.data, 2), PBFT_ST_OK, 1, 1) &&
+	   is(entry(res.bytes.data, 3), PBFT_PACKED_DEFERRED, 1, PBFT_DIGEST_LEN),
 	   "results that do not fit are deferred");
-	memcpy(named.b, entry(res.buf, 3)->result, sizeof(named.b));
+	memcpy(named.b, entry(res.bytes.data, 3)->result, sizeof(named.b));
 	execute(CLIENT, &fetch, sizeof(fetch));
-	pbft_result_digest(&real, res.r[0].status, res.buf, res.len);
-	ok(res.len == LARGE + 4 && pbft_digest_eq(&real, &named),
+	pbft_result_digest(&real, res.r[0].status, res.bytes.data, res.bytes.len);
+	ok(res.bytes.len == LARGE + 4 && pbft_digest_eq(&real, &named),
 	   "a client fetches a deferred result by its index");
 	ok(execute(CLIENT + 1, &fetch, sizeof(fetch)) == PBFT_ST_APP_ERROR,
 	   "a client cannot fetch another client's deferred result");

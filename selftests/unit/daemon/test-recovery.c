@@ -380,7 +380,7 @@ static void test_keys(void)
 	ok(run() && ended_with(1, 1) && states_equal(),
 	   "an index key with a flipped bit is repaired");
 	ok(!test_apply(me, SEQ + 1, &ra) && !test_apply(src, SEQ + 1, &rb) &&
-	   ra.len == rb.len && !memcmp(ra.buf, rb.buf, ra.len) && states_equal(),
+	   ra.bytes.len == rb.bytes.len && !memcmp(ra.bytes.data, rb.bytes.data, ra.bytes.len) && states_equal(),
 	   "the repaired store executes the next batch like its peers");
 	pbft_store_results_free(&ra);
 	pbft_store_results_free(&rb);

@@ -25,8 +25,8 @@ static bool execute_identically(struct pbft_store *a, struct pbft_store *b)
 	for (i = 1; i <= 10; i++)
 		if (test_apply(a, seq + i, &ra) || test_apply(b, seq + i, &rb))
 			return false;
-	same = ra.count == rb.count && ra.len == rb.len &&
-	       !memcmp(ra.buf, rb.buf, ra.len);
+	same = ra.count == rb.count && ra.bytes.len == rb.bytes.len &&
+	       !memcmp(ra.bytes.data, rb.bytes.data, ra.bytes.len);
 	for (i = 0; same && i < ra.count; i++)
 		same = ra.r[i].status == rb.r[i].status;
 	pbft_store_results_free(&ra);

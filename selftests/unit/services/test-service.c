@@ -55,7 +55,7 @@ static int batch(bool tentative, const char *const *ops, u32 count)
 	for (i = 0; i < count; i++)
 		reqs[i] = (struct pbft_store_req){ 100 + i, head.seq, 1, ops[i], strlen(ops[i]) };
 	res.count = 0;
-	res.len = 0;
+	res.bytes.len = 0;
 	return (tentative ? pbft_store_apply_tentative : pbft_store_apply)(st, &head, reqs, count,
 									   &res);
 }
@@ -65,10 +65,10 @@ static bool result_is(u32 i, u8 status, const char *want)
 	const struct pbft_store_result *r = &res.r[i];
 
 	if (i < res.count && r->status == status && r->len == strlen(want) &&
-	    !memcmp(res.buf + r->off, want, r->len))
+	    !memcmp(res.bytes.data + r->off, want, r->len))
 		return true;
 	if (i < res.count)
-		diag("status %u, \"%.*s\"", r->status, min((int)r->len, 100), res.buf + r->off);
+		diag("status %u, \"%.*s\"", r->status, min((int)r->len, 100), res.bytes.data + r->off);
 	return false;
 }
 
@@ -90,7 +90,7 @@ static void test_state(void)
 	   "operations of a batch see each other's writes, but not those of a refused one");
 	ok(run("put ab 2;put b 3;del a;get a", 0, "-") && run("del none", 0, ""), "a key is deleted");
 	ok(batch(false, (const char *[]){ "next a" }, 1) == 0 && res.r[0].len == 8 &&
-	   !memcmp(res.buf, "+\2\0\0\0ab2", 2), "a service can ask for the next key");
+	   !memcmp(res.bytes.data, "+\2\0\0\0ab2", 2), "a service can ask for the next key");
 	ok(run("next a ab;next c;next b b", 0, "---"),
 	   "a service gets no next key beyond the last key or the given bound");
 }

@@ -31,12 +31,12 @@ static u8 run(u32 client, u64 session, u64 t, const u8 *op, int len,
 	struct pbft_log_head head = { .seq = one->head.seq + 1 };
 
 	res.count = 0;
-	res.len = 0;
+	res.bytes.len = 0;
 	if (pbft_store_apply(one, &head, &req, 1, &res) || res.count != 1) {
 		diag("%s", one->err);
 		return 255;
 	}
-	*data = res.buf + res.r[0].off;
+	*data = res.bytes.data + res.r[0].off;
 	*dlen = res.r[0].len;
 	return res.r[0].status;
 }
@@ -286,14 +286,14 @@ static void test_one_by_one(void)
 		n = pick(PBFT_BATCH_MAX + 1);
 		for (i = 0; i < n; i++)
 			random_request(&c, &reqs[i], ops[i]);
-		all.len = all.count = each.len = each.count = 0;
+		all.bytes.len = all.count = each.bytes.len = each.count = 0;
 		same = !pbft_store_apply(whole, &head, reqs, n, &all);
 		for (i = 0; same && i < n; i++) {
 			head.seq = single->head.seq + 1;
 			same = !pbft_store_apply(single, &head, &reqs[i], 1, &each) &&
 			       each.r[i].status == all.r[i].status && each.r[i].len == all.r[i].len;
 		}
-		same = same && all.len == each.len && (!all.len || !memcmp(all.buf, each.buf, all.len));
+		same = same && all.bytes.len == each.bytes.len && (!all.bytes.len || !memcmp(all.bytes.data, each.bytes.data, all.bytes.len));
 	}
 	ok(same && !pbft_store_checkpoint(whole, &a) && !pbft_store_checkpoint(single, &b) &&
 	   pbft_digest_eq(&a, &b),

@@ -81,7 +81,7 @@ static bool same_results(const struct pbft_store_results *a,
 {
 	u32 i;
 
-	if (a->count != b->count || a->len != b->len || memcmp(a->buf, b->buf, a->len))
+	if (a->count != b->count || a->bytes.len != b->bytes.len || memcmp(a->bytes.data, b->bytes.data, a->bytes.len))
 		return false;
 	for (i = 0; i < a->count; i++)
 		if (a->r[i].status != b->r[i].status || a->r[i].len != b->r[i].len)
@@ -92,7 +92,7 @@ static bool same_results(const struct pbft_store_results *a,
 static void empty(struct pbft_store_results *res)
 {
 	res->count = 0;
-	res->len = 0;
+	res->bytes.len = 0;
 }
 
 /* ---- commits and reads while a batch is tentative ---------------------------------- */

@@ -168,7 +168,7 @@ static int reset_for_bind(struct pbft_app *app)
 	for (i = 0; i < ARRAY_SIZE(app->groups); i++) {
 		app->groups[i].count = 0;
 		app->groups[i].results.count = 0;
-		app->groups[i].results.len = 0;
+		app->groups[i].results.bytes.len = 0;
 	}
 	pbft_waiters_clear(&app->waiters);
 	app->fetch.wanted = false;

@@ -25,7 +25,7 @@ static void answer_batch(struct pbft_app *app, const struct app_group *g,
 
 		app->results[i].status = r->status;
 		app->results[i].len = r->len;
-		app->results[i].data = g->results.buf + r->off;
+		app->results[i].data = g->results.bytes.data + r->off;
 	}
 	app->backend->safe_seq = a->safe_seq;
 	if (app->backend->caches)
@@ -51,7 +51,7 @@ static void answer_group(struct pbft_app *app, struct app_group *g)
 	}
 	g->count = 0;
 	g->results.count = 0;
-	g->results.len = 0;
+	g->results.bytes.len = 0;
 }
 
 bool pbft_app_progress(const struct pbft_app *app, struct pbft_xfer_progress *p)
@@ -115,7 +115,7 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 	struct app_answer *a;
 
 	if (app->open->count >= GROUP_MAX - 1 ||
-	    app->open->results.len > GROUP_BYTES)
+	    app->open->results.bytes.len > GROUP_BYTES)
 		pbft_app_flush(app);
 	if (app->open->count == GROUP_MAX) {
 		fail(app, "internal error: more than a log window of batches arrived while the daemon was sending results");

@@ -164,29 +164,14 @@ u32 pbft_tree_page_of(enum pbft_tree_space space, const void *key, u32 klen)
 
 static u8 *sum_reserve(struct pbft_page_sum *s, size_t len)
 {
-	u8 *p;
-
-	if (s->nomem)
+	if (s->rest.lost)
 		return NULL;
-	if (s->len + len > INDEX_KEPT) {
+	if (s->rest.len + len > INDEX_KEPT) {
 		if (!s->is_summed)
-			SHA256_Update(&s->sha, s->buf, s->len);
-		s->len = 0;
+			SHA256_Update(&s->sha, s->rest.data, s->rest.len);
+		s->rest.len = 0;
 	}
-	if (s->len + len > s->cap) {
-		size_t cap = max(s->cap * 2, s->len + len + 4096);
-
-		p = realloc(s->buf, cap);
-		if (!p) {
-			s->nomem = true;
-			return NULL;
-		}
-		s->buf = p;
-		s->cap = cap;
-	}
-	p = s->buf + s->len;
-	s->len += len;
-	return p;
+	return buf_extend(&s->rest, len);
 }
 
 struct pbft_delta pbft_delta_of(u32 page, const void *key, u32 klen, u32 vlen,
@@ -245,11 +230,10 @@ void pbft_page_sum_start(struct pbft_page_sum *s, u32 page, bool summed)
 	s->is_summed = summed && pbft_tree_page_space(page) == PBFT_SPACE_KV;
 	if (s->is_summed)
 		memset(&s->summed, 0, sizeof(s->summed));
-	s->len = 0;
+	buf_clear(&s->rest);
 	s->size = 0;
 	s->index = 0;
 	SHA256_Init(&s->sha);
-	s->nomem = false;
 	p = sum_reserve(s, PAGE_PREFIX);
 	if (!p)
 		return;
@@ -273,7 +257,7 @@ void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
 	if (s->is_summed) {
 		const struct pbft_delta d = pbft_delta_of(s->page, key, klen, vlen, vhash, false);
 
-		s->nomem = pbft_summed_update(&s->summed, &s->expander, &d);
+		s->rest.lost = pbft_summed_update(&s->summed, &s->expander, &d);
 	}
 }
 
@@ -281,13 +265,13 @@ int pbft_page_sum_done(struct pbft_page_sum *s, struct pbft_tree_node *out)
 {
 	SHA256_CTX sha = s->sha;
 
-	if (s->nomem)
+	if (s->rest.lost)
 		return -ENOMEM;
 	if (s->is_summed) {
 		pbft_summed_node(&s->summed, s->page, out);
 		return 0;
 	}
-	SHA256_Update(&sha, s->buf, s->len);
+	SHA256_Update(&sha, s->rest.data, s->rest.len);
 	SHA256_Final(out->digest.b, &sha);
 	out->summed = false;
 	out->size = s->size;
@@ -298,7 +282,7 @@ int pbft_page_sum_done(struct pbft_page_sum *s, struct pbft_tree_node *out)
 const u8 *pbft_page_sum_index(const struct pbft_page_sum *s, u64 *len)
 {
 	*len = s->index;
-	return s->len == PAGE_PREFIX + s->index ? s->buf + PAGE_PREFIX : NULL;
+	return s->rest.len == PAGE_PREFIX + s->index ? s->rest.data + PAGE_PREFIX : NULL;
 }
 
 bool pbft_page_index_ok(u32 page, const struct pbft_tree_node *want,
@@ -319,7 +303,7 @@ bool pbft_page_index_ok(u32 page, const struct pbft_tree_node *want,
 
 void pbft_page_sum_free(struct pbft_page_sum *s)
 {
-	free(s->buf);
+	free(s->rest.data);
 	pbft_expander_free(&s->expander);
 	memset(s, 0, sizeof(*s));
 }

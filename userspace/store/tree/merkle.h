@@ -24,6 +24,7 @@
 
 #include <openssl/sha.h>
 
+#include "lib/util/buf.h"
 #include "core/base/types.h"
 #include "core/base/hash.h"
 #include "lthash.h"
@@ -153,11 +154,10 @@ void pbft_summed_node(const struct pbft_summed *s, u32 page, struct pbft_tree_no
 
 /* Computes the digest of one page from its entries, which must be added in key order. */
 struct pbft_page_sum {
-	u8 *buf;		/* what has not been hashed yet */
-	size_t len, cap;
+	struct buf rest;	/* what has not been hashed yet */
 	SHA256_CTX sha;
 	u64 size, index;	/* sizes of the page's encoding and of its index so far */
-	bool nomem, is_summed;
+	bool is_summed;
 	u32 page;
 	struct pbft_summed summed;
 	struct pbft_expander expander;

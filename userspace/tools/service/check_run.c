@@ -202,22 +202,22 @@ static void drop_repeated(struct outcome *out)
 
 static int collect(struct side *s, struct outcome *out)
 {
-	struct pbft_changes all;
+	struct buf all;
 	size_t at, n = 0;
 	int err = pbft_savepoint_take_log(s->st, &all);
 
 	if (err)
 		return err;
-	for (at = 0; at < all.len; at += pbft_undo_rec_len(all.buf + at))
+	for (at = 0; at < all.len; at += pbft_undo_rec_len(all.data + at))
 		n++;
 	out->changes = xmalloc(n * sizeof(*out->changes));
-	for (at = 0; !err && at < all.len; at += pbft_undo_rec_len(all.buf + at)) {
-		const struct pbft_undo_rec *rec = (const void *)(all.buf + at);
+	for (at = 0; !err && at < all.len; at += pbft_undo_rec_len(all.data + at)) {
+		const struct pbft_undo_rec *rec = (const void *)(all.data + at);
 
 		if (rec->table == PBFT_TABLE_KV)
 			err = add_change(s, out, rec);
 	}
-	free(all.buf);
+	free(all.data);
 	qsort(out->changes, out->n, sizeof(*out->changes), by_key);
 	drop_repeated(out);
 	return err;
