@@ -74,6 +74,9 @@ mismatch "another weight" "replica 3 has a different membership: a replica's Wei
 with Epoch 7
 mismatch "another epoch" 'replica 3 is rejected: it has Epoch = 7, this one 1' \
 	'Epoch = 1, this one 7'
+with Mac siphash128
+mismatch "another MAC, encrypted" 'replica 3 has Mac = siphash128' 'this one siphash128' \
+	'Replica 3 has Mac = siphash128'
 with Id 77
 mismatch "another cluster" 'replica 3 is rejected: it has a different cluster Id' \
 	'different cluster Id'

@@ -102,6 +102,12 @@ static bool keys_known(const struct pbft_health_query *s, u32 a, u32 b)
 static bool compare(const struct pbft_health_query *s, u32 id, u32 than, const char *name,
 		    char *text)
 {
+	/* Encryption authenticates a REPORT, so it arrives from a replica with another Mac too. */
+	if (strcmp(REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, than, mac))) {
+		put_text(text, "replica %u has Mac = %s, %s %s" MUST_MATCH, id,
+			 REPORTED_TEXT(s, id, mac), name, REPORTED_TEXT(s, than, mac));
+		return true;
+	}
 	for (const struct pbft_flag_setting *f = pbft_flag_setting; f->name; f++) {
 		const char *theirs = pbft_health_flag_value(s, id, f),
 			   *ours = pbft_health_flag_value(s, than, f);

@@ -139,6 +139,17 @@ static void check_flag(struct doctor *d, const struct pbft_flag_setting *f)
 				pbft_health_flag_value(d->s, usual, f));
 }
 
+static void check_mac(struct doctor *d)
+{
+	const u32 usual = pbft_health_plurality(d->s, REPORTED_AT(mac));
+
+	for_each_replica(i, d->answered)
+		if (strcmp(REPORTED_TEXT(d->s, i, mac), REPORTED_TEXT(d->s, usual, mac)))
+			finding(d, PROBLEM, "setting", i,
+				"Replica %u has Mac = %s, replica %u has %s.\n" SAME_FILE, i,
+				REPORTED_TEXT(d->s, i, mac), usual, REPORTED_TEXT(d->s, usual, mac));
+}
+
 void doctor_settings(struct doctor *d)
 {
 	for (u32 i = 0; i < PBFT_SETTINGS; i++)
@@ -148,6 +159,7 @@ void doctor_settings(struct doctor *d)
 		members(d, i);
 	for (const struct pbft_flag_setting *f = pbft_flag_setting; f->name; f++)
 		check_flag(d, f);
+	check_mac(d);
 	check_clocks(d);
 	limit(d);
 	check_journals(d);
