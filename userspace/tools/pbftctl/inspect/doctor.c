@@ -85,7 +85,7 @@ static void whole_cluster(struct doctor *d)
 		return;
 	if (h->weight_taking_part < h->weight_quorum)
 		finding(d, PROBLEM, "quorum", WHOLE_CLUSTER,
-			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of %s. If their disks are lost, make a new cluster from a snapshot of this replica, with \"pbftctl snapshot save\" and \"pbftctl init --from\".",
+			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of %s. If their disks are lost, stop this replica, and make a new cluster from its state with \"pbftctl snapshot save\" and \"pbftctl init --from\".",
 			REPLICAS(missing), h->weight_quorum - h->weight_taking_part,
 			pbft_weighted(v) ? "their weight" : "them");
 	else if (!d->split)
