@@ -39,7 +39,7 @@ int pbft_cluster_check_reload(const struct pbft_cluster *old, const struct pbft_
 		return refuse(keys, err, errlen);
 	}
 	for_each_setting(k) {
-		if (k->flags & PBFT_SF_ADMIN || pbft_setting_is_same(k, old, new))
+		if (k->flags & PBFT_SF_ADMIN || !pbft_setting_changes(k, old, new))
 			continue;
 		if (k->kind != PBFT_VALUE_FORMAT)
 			return refuse(k->description, err, errlen);

@@ -65,14 +65,17 @@ const char *pbft_setting_text(char text[PBFT_VALUE_TEXT_LEN], const struct pbft_
 	return pbft_value_text(text, k->kind, pbft_setting_value(k, c));
 }
 
-bool pbft_setting_is_same(const struct pbft_setting_info *k, const struct pbft_cluster *a,
-			  const struct pbft_cluster *b)
+bool pbft_setting_changes(const struct pbft_setting_info *k, const struct pbft_cluster *old,
+			  const struct pbft_cluster *new)
 {
+	u64 was, is;
+
 	if (k->kind == PBFT_VALUE_MAC)
-		return !strcmp(field_of(k, a), field_of(k, b));
-	if (k->kind == PBFT_VALUE_FORMAT)
-		return (pbft_setting_value(k, a) ?: 1) == (pbft_setting_value(k, b) ?: 1);
-	return pbft_setting_value(k, a) == pbft_setting_value(k, b);
+		return strcmp(field_of(k, old), field_of(k, new));
+	was = pbft_setting_value(k, old);
+	is = pbft_setting_value(k, new);
+	/* A file without StateFormat, such as the output of pbftctl showconf, fits any database. */
+	return k->kind == PBFT_VALUE_FORMAT ? is && is != (was ?: 1) : is != was;
 }
 
 void pbft_cluster_inherit(struct pbft_cluster *c, const struct pbft_cluster *from)

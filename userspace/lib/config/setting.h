@@ -34,9 +34,9 @@ u64 pbft_setting_value(const struct pbft_setting_info *k, const struct pbft_clus
 const char *pbft_value_text(char text[PBFT_VALUE_TEXT_LEN], enum pbft_value_kind kind, u64 value);
 const char *pbft_setting_text(char text[PBFT_VALUE_TEXT_LEN], const struct pbft_setting_info *k,
 			      const struct pbft_cluster *c);
-/* Does @k have the same meaning in @a and @b? */
-bool pbft_setting_is_same(const struct pbft_setting_info *k, const struct pbft_cluster *a,
-			  const struct pbft_cluster *b);
+/* Would a replica that runs with @old get another value of @k from @new? */
+bool pbft_setting_changes(const struct pbft_setting_info *k, const struct pbft_cluster *old,
+			  const struct pbft_cluster *new);
 
 /*
  * Complete @c, which has passed through netlink. Infer OpenClients, and take the other settings

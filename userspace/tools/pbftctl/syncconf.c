@@ -61,7 +61,7 @@ static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
 	u32 changes = !!memcmp(old->cfg.weight, new->cfg.weight, sizeof(old->cfg.weight));
 
 	for_each_setting(k)
-		changes |= !(k->flags & PBFT_SF_ADMIN) && !pbft_setting_is_same(k, old, new);
+		changes |= !(k->flags & PBFT_SF_ADMIN) && pbft_setting_changes(k, old, new);
 	if (changes)
 		puts(wants_json ? "{\"changed\":\"cluster\"}" : "~ cluster");
 	return changes + diff_nodes("replica", old->replicas, old->n_replicas,
@@ -106,7 +106,7 @@ static void complete(struct pbft_nl_instance *in, const struct pbft_cluster *c)
 static bool daemon_setting_differs(const struct pbft_cluster *a, const struct pbft_cluster *b)
 {
 	for_each_setting(k)
-		if (!k->attr && !(k->flags & PBFT_SF_ADMIN) && !pbft_setting_is_same(k, a, b))
+		if (!k->attr && !(k->flags & PBFT_SF_ADMIN) && pbft_setting_changes(k, a, b))
 			return true;
 	return false;
 }
