@@ -43,9 +43,11 @@ def table(ours: str, theirs: str) -> Iterator[str]:
 
 def throughput() -> Iterator[str]:
     yield "## Throughput\n\nOperations a second, with all files in memory.\n"
-    yield from table("as from `pbftctl init`", "siphash128, not encrypted")
+    yield from table("as from `pbftctl init`", "`kv`, siphash128, not encrypted")
     with ExitStack() as stack:
-        both = [Replicas(stack, MEMORY, settings).start() for settings in (INIT, PLAIN)]
+        default = Replicas(stack, MEMORY, INIT)
+        both = [default.start(lambda i: [*default.store(i), "--service", "mvcc"]),
+                Replicas(stack, MEMORY, PLAIN).start()]
         for clients, depth, who in (4, 64, "4 clients with 64 outstanding"), (64, 1, "64 clients"):
             for work in "put", "get":
                 rounds = [[cluster.load(work, clients, *TIMES, "-d", depth)["throughput"]
