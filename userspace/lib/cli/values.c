@@ -119,7 +119,7 @@ const char *parse_address(struct sockaddr_storage *out, const char *text, u16 de
 	/* Check the port ourselves, because getaddrinfo() would reduce it modulo 65536. */
 	if (!*port || strtoul(port, NULL, 10) > 65535 ||
 	    getaddrinfo(strcmp(host, "localhost") ? host : "127.0.0.1", port, &hints, &found))
-		return "a numeric ADDRESS:PORT, such as 10.0.0.1:7000 or [::]:7000";
+		return "a numeric address, such as 10.0.0.1, 10.0.0.1:7000 or [::]:7000";
 	memset(out, 0, sizeof(*out));
 	memcpy(out, found->ai_addr, found->ai_addrlen);
 	freeaddrinfo(found);
