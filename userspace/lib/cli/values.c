@@ -126,6 +126,14 @@ const char *parse_address(struct sockaddr_storage *out, const char *text, u16 de
 	return NULL;
 }
 
+static bool has_octal_part(const char *address)
+{
+	for (const char *c = address; *c && *c != ':'; c++)
+		if (*c == '0' && c[1] >= '0' && c[1] <= '9' && (c == address || c[-1] == '.'))
+			return strchr(address, '.');
+	return false;
+}
+
 const char *parse_daemon_address(void *out, const char *text)
 {
 	const struct sockaddr_in6 *v6 = out;
@@ -134,6 +142,8 @@ const char *parse_daemon_address(void *out, const char *text)
 
 	if (expected)
 		return expected;
+	if (v4->sin_family == AF_INET && has_octal_part(text))
+		return "an address without leading zeros, which would be read as octal";
 	/* Both families have the port at the same offset. */
 	if (!v4->sin_port)
 		return "an address with a port from 1 to 65535";

@@ -43,7 +43,7 @@ int pbft_cluster_check_reload(const struct pbft_cluster *old, const struct pbft_
 			continue;
 		if (k->kind != PBFT_VALUE_FORMAT)
 			return refuse(k->description, err, errlen);
-		snprintf(err, errlen, "%s cannot change in an existing cluster: use pbftd --migrate",
+		snprintf(err, errlen, "%s cannot change in an existing cluster; pbftd --migrate leads from 1 to 2",
 			 k->description);
 		return -EBUSY;
 	}
