@@ -123,7 +123,7 @@ def tests(where, programs):
             words.append("selftests/scenarios")
         try:
             r = subprocess.run(words, cwd=TOP, capture_output=True, text=True,
-                               timeout=120, check=False)
+                               timeout=LIMIT if name in SLOW else 120, check=False)
         except subprocess.TimeoutExpired:
             failed.append(name + " (no end)")
             continue
