@@ -22,7 +22,8 @@ class Pipeline(Workload):
     """
 
     def __init__(self, number: int, plan: Plan) -> None:
-        super().__init__("pipeline", RegisteredClient(number, number, logged=False), plan)
+        self._reader = RegisteredClient(number, number, logged=False)
+        super().__init__("pipeline", self._reader, plan)
         self._number = number
         self._arguments = private_conf("pipeline"), f"keys/client-{number + 1}.key"
         self._loop = asyncio.new_event_loop()
@@ -81,6 +82,8 @@ class Pipeline(Workload):
 
     def verify(self) -> None:
         # Open a new client, because an idle one knows no machine once all have been replaced.
+        # Close that one first, or the new one is a sub-client, which the old release does not know.
+        self._reader.pbft.close()
         self.client = RegisteredClient(self._number, self._number, logged=False)
         for key in KEYS:
             self._check(key, self.read(key))
