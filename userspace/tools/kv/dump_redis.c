@@ -5,9 +5,9 @@
  * empty key. LIST cannot be extended, because its results are part of the replicated state, so this
  * file asks for the rest with Redis commands.
  */
+#include <endian.h>
 #include <stdlib.h>
 
-#include "lib/ops/mvcc.h"
 #include "lib/ops/redis_commands.h"
 #include "tool.h"
 
@@ -15,22 +15,26 @@
 
 static u8 op[PBFT_OP_MAX];
 
-static struct pbft_kv_writer begin_op(void)
+static u8 *put_u32(u8 *at, u32 value)
 {
-	struct pbft_kv_writer w = { op, sizeof(op), 0 };
-
-	mvcc_put(&w, PBFT_REDIS_OP, 1);
-	mvcc_put(&w, 0, 1);
-	/* The next field lists the keys of Redis's WATCH command. Leave it empty. */
-	mvcc_put(&w, 0, 4);
-	return w;
+	value = htole32(value);
+	return mempcpy(at, &value, sizeof(value));
 }
 
-static void put_command(struct pbft_kv_writer *w, const char *name, const void *key, u32 klen)
+static u8 *begin_op(void)
 {
-	mvcc_put(w, 2, 4);
-	mvcc_put_string(w, (struct pbft_slice){ name, strlen(name) });
-	mvcc_put_string(w, (struct pbft_slice){ key, klen });
+	op[0] = PBFT_REDIS_OP;
+	op[1] = 0;
+	/*
+	 * The next field of an operation lists the keys of Redis's WATCH command. Leave it empty.
+	 */
+	return put_u32(op + 2, 0);
+}
+
+static u8 *put_command(u8 *at, const char *name, const void *key, u32 klen)
+{
+	at = mempcpy(put_u32(put_u32(at, 2), strlen(name)), name, strlen(name));
+	return mempcpy(put_u32(at, klen), key, klen);
 }
 
 /* The Redis replies in one result that have not been read yet. Each is a single line. */
@@ -40,13 +44,13 @@ struct replies {
 	const char *at, *end;
 };
 
-static bool send_op(struct tool *t, const struct pbft_kv_writer *w, struct replies *r)
+static bool send_op(struct tool *t, const u8 *end, struct replies *r)
 {
 	u8 status;
 	u32 len;
 
 	*r = (struct replies){ 0 };
-	if (call_cluster(t, pbft_client_call_read, op, w->len, &status, &r->result, &len))
+	if (call_cluster(t, pbft_client_call_read, op, end - op, &status, &r->result, &len))
 		return false;
 	if (status == PBFT_DONE && len >= PBFT_REDIS_RESULT_HEAD) {
 		r->at = (const char *)r->result + PBFT_REDIS_RESULT_HEAD;
@@ -69,7 +73,6 @@ static bool next_reply(struct replies *r, char out[32])
 
 bool dump_redis_begin(struct dump_redis *r, struct tool *t, struct dump *dump, const char *prefix)
 {
-	struct pbft_kv_writer w = begin_op();
 	struct replies replies;
 	char reply[32];
 
@@ -80,8 +83,7 @@ bool dump_redis_begin(struct dump_redis *r, struct tool *t, struct dump *dump, c
 	 */
 	if (t->open)
 		return true;
-	put_command(&w, "exists", "", 0);
-	if (!send_op(t, &w, &replies))
+	if (!send_op(t, put_command(begin_op(), "exists", "", 0), &replies))
 		return false;
 	r->active = next_reply(&replies, reply) && reply[0] == ':';
 	if (r->active && !*prefix && strcmp(reply, ":0"))
@@ -113,14 +115,14 @@ static u32 write_some(struct dump_redis *r, const struct record *records, u32 co
 {
 	char type[32], expiry[32];
 	struct replies replies;
-	struct pbft_kv_writer w = begin_op();
+	u8 *end = begin_op();
 	u32 i;
 
 	for (i = 0; i < count; i++) {
-		put_command(&w, "type", records[i].key, records[i].klen);
-		put_command(&w, "pexpiretime", records[i].key, records[i].klen);
+		end = put_command(end, "type", records[i].key, records[i].klen);
+		end = put_command(end, "pexpiretime", records[i].key, records[i].klen);
 	}
-	if (!send_op(r->tool, &w, &replies))
+	if (!send_op(r->tool, end, &replies))
 		return 0;
 	/* There may be fewer replies than commands, if the operation has reached a limit. */
 	for (i = 0; i < count && next_reply(&replies, type) && next_reply(&replies, expiry) &&
