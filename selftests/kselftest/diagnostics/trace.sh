@@ -79,6 +79,6 @@ check_is "no trace buffer is left, even after signals" "$(buffers)" 0
 
 check "an unknown instance is refused" refused "no instance has the name" in_ns 0 pbftctl trace none
 check "--client refuses a replica's id" \
-	refused "a client's id is 64 to" pbftctl trace "$NAME" --client 3
+	refused "not a whole number from 64 to" pbftctl trace "$NAME" --client 3
 check_is "formats have numbers for constants, as perf needs them" \
 	"$(cat $TRACING/events/pbft/*/format | grep -c '{ PBFT_')" 0

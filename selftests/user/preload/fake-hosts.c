@@ -32,11 +32,14 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
 		struct addrinfo **result)
 {
 	typeof(getaddrinfo) *real = dlsym(RTLD_NEXT, "getaddrinfo");
-	FILE *f = fopen(getenv("FAKE_HOSTS") ?: "", "re");
 	struct addrinfo numeric = *hints;
 	char address[64], host[256];
 	int found = 0;
+	FILE *f;
 
+	if (hints->ai_flags & AI_NUMERICHOST)
+		return real(name, service, hints, result);
+	f = fopen(getenv("FAKE_HOSTS") ?: "", "re");
 	if (!f)
 		return EAI_AGAIN;
 	while (!found && fscanf(f, "%63s %255s", address, host) == 2)
