@@ -5,8 +5,8 @@
 pic-objects = $(patsubst %.c,$(B)/pic/%.o,$(call c-files,$(1)))
 # Of the code in support.a, the library gets only what it calls.
 $(eval $(call archive,$(B)/pic/support.a,$(call pic-objects,userspace/lib/util kmod/shared kmod/core/base)))
-libpbft-objects := $(call pic-objects,userspace/libpbft \
-	$(addprefix userspace/lib/,certificate config crypto health open ops)) $(B)/pic/support.a
+libpbft-dirs := userspace/libpbft $(addprefix userspace/lib/,certificate config crypto health open ops)
+libpbft-objects := $(call pic-objects,$(libpbft-dirs)) $(B)/pic/support.a
 libpbft-map := userspace/libpbft/libpbft.map
 OBJCOPY ?= objcopy
 userspace: $(addprefix $(B)/lib/libpbft.,so.0 so a)
@@ -33,8 +33,8 @@ $(B)/lib/libpbft.a: $(libpbft-objects) $(libpbft-map)
 	rm -f $@ && ar rcsD $@ $(B)/pic/libpbft.o
 
 # The first release's manual told users to build their programs in this tree with these variables.
-libpbft-client-src :=
-libpbft-client-lib := $(internal)
+libpbft-client-src := $(call c-files,$(libpbft-dirs))
+libpbft-client-lib := $(B)/pic/support.a -lcrypto -linih -lpthread
 
 libpbft-installed = $(addprefix $(B)/lib/libpbft.,so.0:$(LIBDIR) a:$(LIBDIR)) \
 	$(patsubst %,%:$(PREFIX)/include/pbft,$(wildcard userspace/include/pbft/*.h))
