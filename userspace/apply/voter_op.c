@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "core/base/quorum.h"
+#include "store/record.h"
 #include "voter_op.h"
 
 /*
@@ -29,10 +30,8 @@ int pbft_voter_op_execute(struct pbft_op *op)
 	if (!b.voters || b.voter >= b.voters->n || op->client != pbft_limit_id(b.epoch, b.voter) ||
 	    op->len != sizeof(*m))
 		return pbft_vote_refuse(op);
-	if (!st->apply->execute_vote) {
-		snprintf(op->st->err, sizeof(st->err), "this program cannot execute a voter's vote");
-		return -EOPNOTSUPP;
-	}
+	if (!st->apply->execute_vote)
+		return pbft_store_error(op->st, -EOPNOTSUPP, "this program cannot execute a voter's vote");
 	b.value = le64_to_cpu(m->value);
 	return st->apply->execute_vote(op, &b);
 }
