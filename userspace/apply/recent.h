@@ -55,9 +55,9 @@ int pbft_recent_start(struct pbft_store *st);
 /* Mark the result of the current read-only request as not cacheable. */
 void pbft_recent_uncached(struct pbft_store *st);
 /*
- * These three functions track changes, so that cached results of reads can be invalidated
- *. Call the first when the current batch changes @key, the second when the batch
- * makes all cached results stale, and the third when the batch has been executed.
+ * These three functions track changes, so that cached results of reads can be invalidated.
+ * Call the first when the current batch changes @key, the second when the batch makes all cached
+ * results stale, and the third when the batch has been executed.
  */
 void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
 void pbft_recent_all_changed(struct pbft_store *st);

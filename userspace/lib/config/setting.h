@@ -30,7 +30,10 @@ const struct pbft_setting_info *pbft_setting_by_index(enum pbft_setting which);
 
 /* Return the value of @k in @c. It must not be of the kind PBFT_VALUE_MAC. */
 u64 pbft_setting_value(const struct pbft_setting_info *k, const struct pbft_cluster *c);
-/* Format @value, or the value of @k in @c, as the cluster file has it. The result may be @text. */
+/*
+ * Format @value, or the value of @k in @c, as the cluster file has it. Use the returned string:
+ * @text is only a buffer, and is not written for every kind.
+ */
 const char *pbft_value_text(char text[PBFT_VALUE_TEXT_LEN], enum pbft_value_kind kind, u64 value);
 const char *pbft_setting_text(char text[PBFT_VALUE_TEXT_LEN], const struct pbft_setting_info *k,
 			      const struct pbft_cluster *c);

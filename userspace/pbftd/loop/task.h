@@ -23,7 +23,7 @@ struct daemon {
 	struct pbft_frontend *frontend;	/* NULL unless open clients are served */
 	struct pbft_task *tasks;	/* in the order in which they run */
 	u32 n_tasks;
-	u32 n_hot;		/* only the first so many are eager, or become due by input */
+	u32 n_hot;		/* tasks from this index on are neither eager nor woken by input */
 	u64 due;		/* no task is due before this time */
 	int sigfd;		/* signalfd for the signals that stop the daemon */
 	int pidfd;		/* the locked pidfile, or -1 */

@@ -80,7 +80,7 @@ static int find_voter(struct invite *v, const struct pbft_cluster *c, u64 *id)
 	char endpoint[ENDPOINT_MAX];
 	const struct pbft_node *node;
 
-	/* Not parse_value(), because 1e1 is a host name here. */
+	/* parse_value() would take the host name 1e1 for the id 10. */
 	if (!pbft_number_from_text(id, v->replace, PBFT_N_MAX)) {
 		if (complete_endpoint(v->cmd, endpoint, v->replace))
 			return EXIT_USAGE;
