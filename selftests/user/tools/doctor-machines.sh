@@ -71,6 +71,8 @@ check "doctor reports a name that does not resolve" finds 0 name 'standby.test.*
 echo '127.0.0.5 standby.test' >hosts
 check "an entry in the hosts file cures that" cured 0 name
 check "doctor reports a standby that was never started" finds 0 standby 'does not answer by TCP'
+shows() { ctl cluster "$(db 0)" && grep -q "$1" out; }
+check "pbftctl cluster shows that standby as silent" within 120 shows "^ 4  standby.test:$port  *silent  *-\$"
 check "the advised change is accepted" follow_change
 check "it cures that" cured 0 standby
 ctl invite "$(machine 5)"
@@ -81,6 +83,10 @@ stop 5
 rm "$(db 5)/data.mdb"
 run 5
 check "the advised steps cure that" cured 0 service
+release=$(pbftd --version | cut -d ' ' -f 2)
+check "pbftctl cluster shows the version of a standby" within 120 shows "^ 4  $(machine 5)  *standby .* $release\$"
+in_json() { ctl cluster "$(db 0)" --json && tr -d ' \n' <out | grep -q "\"standbys\":.*\"version\":\"$release\""; }
+check "so does its JSON" within 120 in_json
 check "doctor on a standby says that it is one" finds 5 standby 'Replica 4 is a standby'
 check "doctor finds nothing wrong with a healthy standby" well 5
 chmod 644 m5/r.key

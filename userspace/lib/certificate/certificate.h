@@ -45,7 +45,7 @@ enum pbft_cert_kind {
 	PBFT_CERT_JOIN,
 	/*
 	 * A standby's health report for pbftctl doctor, signed by that standby alone. The text
-	 * field cannot hold NUL bytes, so it carries the struct pbft_daemon_report hex-encoded.
+	 * field cannot hold NUL bytes, so it carries the struct pbft_standby_report hex-encoded.
 	 */
 	PBFT_STANDBY_REPORT,
 	/*

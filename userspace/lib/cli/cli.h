@@ -82,7 +82,19 @@ const char *member_state_name(u32 state);
 void print_verdict(const struct pbft_health *h);
 struct json_object *verdict_json(const struct pbft_health *h);
 struct json_object *member_json(const struct pbft_health *h, u32 id);
-/* Print a table with a row for each replica and then print_verdict()'s line, or both in JSON. */
-void print_health(const struct pbft_health *h);
+
+/* A standby's row. Its strings are printable, and @release is empty if it is not known. */
+struct standby_row {
+	char address[320], release[20];
+	bool answers;
+	u64 heard;		/* the age of its last report; UINT64_MAX: there is none */
+	u64 disk_free;
+};
+
+/*
+ * Print a table with a row for each replica and each of the @count @standbys, and then
+ * print_verdict()'s line, or all that in JSON. @standbys is NULL if they are not known.
+ */
+void print_health(const struct pbft_health *h, const struct standby_row *standbys, u32 count);
 
 #endif /* PBFT_LIB_CLI_CLI_H */

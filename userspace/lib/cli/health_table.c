@@ -122,7 +122,32 @@ static void print_member(const struct pbft_health *h, u32 id, int width)
 	putchar('\n');
 }
 
-void print_health(const struct pbft_health *h)
+static struct json_object *standby_json(const struct standby_row *s, u32 id)
+{
+	struct json_object *o = json_object_new_object();
+
+	put_u64(o, "id", id);
+	put_string(o, "endpoint", s->address);
+	put_string(o, "state", s->answers ? "standby" : "silent");
+	if (s->heard != UINT64_MAX)
+		put_string(o, "last_heard", timestamp_text(clock_ns(CLOCK_REALTIME) - s->heard).s);
+	if (s->answers && s->release[0])
+		put_string(o, "version", s->release);
+	return o;
+}
+
+static void print_standby(const struct standby_row *s, u32 id, int width)
+{
+	printf("%2u  %-*s ", id, width, s->address);
+	print_coloured(s->answers ? COLOUR_GOOD : COLOUR_BAD, 11, s->answers ? "standby" : "silent");
+	printf(" %6s", s->heard == UINT64_MAX ? "-" : duration_text(s->heard).s);
+	if (s->answers)
+		printf(" %6s %4s %9s %6s %5s %5s %6s %s", "-", "-", "-", "-", "-",
+		       size_text(s->disk_free).s, "-", s->release[0] ? s->release : "-");
+	putchar('\n');
+}
+
+void print_health(const struct pbft_health *h, const struct standby_row *standbys, u32 count)
 {
 	struct json_object *o, *list;
 	size_t width = 0;
@@ -133,15 +158,26 @@ void print_health(const struct pbft_health *h)
 		put_json(o, "replicas", list);
 		for (u32 i = 0; i < h->replicas; i++)
 			json_object_array_add(list, member_json(h, i));
+		if (standbys) {
+			list = json_object_new_array();
+			put_json(o, "standbys", list);
+		}
+		for (u32 i = 0; i < count; i++)
+			json_object_array_add(list, standby_json(&standbys[i], h->replicas + i));
 		print_json(o);
 		return;
 	}
 	for (u32 i = 0; i < h->replicas; i++)
 		if (strlen(h->member[i].address) > width)
 			width = strlen(h->member[i].address);
+	for (u32 i = 0; i < count; i++)
+		if (strlen(standbys[i].address) > width)
+			width = strlen(standbys[i].address);
 	printf("ID  %-*s STATE        HEARD  SINCE VIEW  EXECUTED  DELAY  DATA  FREE  FLUSH VERSION\n",
 	       (int)width, "ADDRESS");
 	for (u32 i = 0; i < h->replicas; i++)
 		print_member(h, i, width);
+	for (u32 i = 0; i < count; i++)
+		print_standby(&standbys[i], h->replicas + i, width);
 	print_verdict(h);
 }

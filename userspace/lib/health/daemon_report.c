@@ -30,15 +30,16 @@ int pbft_daemon_connect(const struct pbft_cluster *c, u32 self)
 struct pbft_daemon_health *pbft_daemon_health_fetch(const struct pbft_cluster *c, u32 self)
 {
 	const struct timeval timeout = { .tv_sec = 2 };
-	struct pbft_daemon_health *s = malloc(sizeof(*s));
+	const u32 size = offsetof(struct pbft_daemon_health, release);
+	struct pbft_daemon_health *s = calloc(1, sizeof(*s));
 	const int fd = pbft_daemon_connect(c, self);
 	const bool got = s && fd >= 0 && !fcntl(fd, F_SETFL, 0) &&
 			 !setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) &&
-			 recv(fd, s, sizeof(*s), MSG_WAITALL) == sizeof(*s);
+			 recv(fd, s, sizeof(*s), MSG_WAITALL) >= (ssize_t)size;
 
 	if (fd >= 0)
 		close(fd);
-	if (got && s->size == sizeof(*s) && s->voters == c->n_replicas && s->members <= PBFT_N_MAX)
+	if (got && s->size == size && s->voters == c->n_replicas && s->members <= PBFT_N_MAX)
 		return s;
 	free(s);
 	return NULL;

@@ -51,8 +51,7 @@ struct pbft_reported_line {
 } __packed;
 
 /*
- * One daemon's report on its own health. Times are in ns. Strings need not be NUL-terminated. Later
- * releases may append fields.
+ * One daemon's report on its own health. Times are in ns. Strings need not be NUL-terminated.
  */
 struct pbft_daemon_report {
 	__le32 flags;		/* PBFT_DF_* */
@@ -86,9 +85,17 @@ struct pbft_daemon_report {
 	struct pbft_reported_line log;		/* the daemon's last warning, or a recent error */
 } __packed;
 
+#define PBFT_RELEASE_LEN	16
+
+/* What a standby publishes. Those of release 0.1.0 end before @release. */
+struct pbft_standby_report {
+	struct pbft_daemon_report report;
+	char release[PBFT_RELEASE_LEN];
+} __packed;
+
 /* The reports of all members, which the local daemon sends to whoever connects to its socket. */
 struct pbft_daemon_health {
-	u32 size;		/* size of this struct in bytes */
+	u32 size;		/* offset of @release */
 	u32 voters, members;
 	/* True if standbys automatically replace unreachable voters (the ReplaceAfter setting). */
 	u32 replaces;
@@ -97,6 +104,8 @@ struct pbft_daemon_health {
 		char endpoint[PBFT_ENDPOINT_TEXT_LEN];
 		struct pbft_daemon_report report;
 	} of[PBFT_N_MAX];
+	/* The releases of the standbys. A daemon of release 0.1.0 does not send this. */
+	char release[PBFT_N_MAX][PBFT_RELEASE_LEN];
 };
 
 /*

@@ -16,6 +16,7 @@
 #include "lib/log/log.h"
 #include "lib/util/hex.h"
 #include "self_check.h"
+#include "shared/release.h"
 
 /* How long packet loss is still measured after the last connection from pbftctl doctor. */
 #define ACTIVE		(1500 * NSEC_PER_MSEC)
@@ -146,17 +147,20 @@ static void receive_standby_report(struct pbft_reporter *r, const struct pbft_ce
 	}
 	free(all);
 	for_each_replica(id, signers & ~pbft_all_voters(&r->backend->voters)) {
-		struct pbft_daemon_report *old = &r->reports.of[id].report, report;
+		struct pbft_daemon_report *old = &r->reports.of[id].report;
+		struct pbft_standby_report got;
 
 		/*
 		 * A standby's TCP listener is a separate thread, which keeps serving the last
 		 * report even if the daemon hangs. So a report counts as a sign of life only if its
 		 * timestamp has changed.
 		 */
-		pbft_from_hex(&report, sizeof(report), s->text);
-		if (report.clock != old->clock)
+		pbft_from_hex(&got, sizeof(got), s->text);
+		if (got.report.clock != old->clock)
 			r->received_at[id] = now;
-		*old = report;
+		*old = got.report;
+		memcpy(r->reports.release[id], got.release[0] ? got.release :
+		       (const char [PBFT_RELEASE_LEN]) { "0.1.0" }, PBFT_RELEASE_LEN);
 	}
 }
 
@@ -230,7 +234,7 @@ static void check_tcp(struct pbft_reporter *r, u64 now, u64 interval)
 static void publish(struct pbft_reporter *r, u64 now)
 {
 	struct pbft_node_config *p = config_of(r);
-	char text[2 * sizeof(struct pbft_daemon_report) + 1];
+	char text[2 * sizeof(struct pbft_standby_report) + 1];
 	const struct pbft_digest none = { 0 };
 	struct pbft_daemon_report report = { 0 };
 	struct pbft_cert *s;
@@ -253,7 +257,7 @@ static void publish(struct pbft_reporter *r, u64 now)
 					    ~r->check->manager->epoch_cert.ask.reached);
 	}
 	pbft_activity_renew(r->task->d->activity, &report);
-	pbft_to_hex(text, &report, sizeof(report));
+	pbft_to_hex(text, &(struct pbft_standby_report){ report, PBFT_RELEASE }, sizeof(text) / 2);
 	s = pbft_cert_new(pbft_cert_id(p->cluster, PBFT_STANDBY_REPORT), NULL, &none, text);
 	if (s && !pbft_cert_sign(s, p->self->id, p->key))
 		pbft_node_publish(p, s);
@@ -377,7 +381,7 @@ static void send_reports(struct pbft_reporter *r, int fd, u64 now)
 
 	own_report(r, &s->of[self].report, now);
 	r->received_at[self] = now;
-	s->size = sizeof(*s);
+	s->size = offsetof(struct pbft_daemon_health, release);
 	s->voters = r->backend->voters.n;
 	s->members = c ? pbft_cluster_members(c) : s->voters;
 	s->replaces = c && c->replace_after;

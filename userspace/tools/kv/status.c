@@ -30,7 +30,7 @@ int cmd_status(struct tool *t, int argc, char **argv)
 		report_error("client %u: %s", t->login.id, pbft_client_strerror(ret));
 		return EXIT_USAGE;
 	}
-	print_health(&health);
+	print_health(&health, NULL, 0);
 	if (!any_answered(&health))
 		report_error("no replica answers client %u; they also ignore a client whose key was revoked or replaced",
 			     t->login.id);
