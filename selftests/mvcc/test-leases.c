@@ -8,6 +8,7 @@
 #include "../unit/tap.h"
 #include "direct.h"
 #include "pbftd/votes/ticker.h"
+#include "store/format.h"
 
 #define MS	NSEC_PER_MSEC
 #define SEC	NSEC_PER_SEC
@@ -76,6 +77,59 @@ static void expiry(void)
 	ok(mvcc_needs_ticks(direct.st) == PBFT_TICKS_OVERDUE,
 	   "more due leases than a tick revokes need ticks without a pause");
 	direct_close();
+}
+
+static void advance_clock(u64 to)
+{
+	for (u32 voter = 0; direct_tick(voter % 4, to) < to; voter++)
+		;
+}
+
+/*
+ * Eight crowds of 2500 leases with a key each fall due together, as after a long tick. Their
+ * deadlines are 2 ms apart, and one more lease is due @after ms after the first crowd. Return the
+ * number of ticks that it takes to revoke that lease, or U32_MAX if the wrong leases end.
+ */
+static u32 ticks_in_a_crowd(u32 version, u32 after)
+{
+	u32 ticks = 0;
+	s64 id = 1;
+
+	direct_open(1u << 30);
+	direct.ticking = false;
+	pbft_store_enable_version(direct.st, version);
+	for (u32 clock = 1; clock <= 16; clock++) {
+		advance_clock(clock);
+		for (u32 i = 0; clock % 2 && i < 2500; i++) {
+			char key[24];
+
+			sprintf(key, "%lld", (long long)++id);
+			CALL(PBFT_MVCC_GRANT, .lease = id, .ttl = 2);
+			PUT(key, "", .lease = id);
+		}
+		if (clock == 1 + after)
+			CALL(PBFT_MVCC_GRANT, .lease = after % 2 ? 1 : S64_MAX, .ttl = 2);
+	}
+	CALL(PBFT_MVCC_GRANT, .lease = ++id, .ttl = 3);
+	advance_clock(2000 + PBFT_TICK_LEAD);
+	direct_tick(0, 2100 + PBFT_TICK_LEAD);
+	for (; exists(1) || exists(S64_MAX); ticks++)
+		direct_tick(1, 2100 + PBFT_TICK_LEAD);
+	while (mvcc_needs_ticks(direct.st) == PBFT_TICKS_OVERDUE)
+		direct_tick(1, 0);
+	if (!exists(id) || direct_records(MVCC_LEASE) != 1 || direct_records(MVCC_ATTACHED))
+		ticks = U32_MAX;
+	direct_close();
+	return ticks;
+}
+
+static void crowds(void)
+{
+	ok(ticks_in_a_crowd(3, 15) == 1, "a lease that is due after a crowd expires at once");
+	ok(ticks_in_a_crowd(3, 5) == 1, "so does one between two crowds");
+	ok(ticks_in_a_crowd(3, 6) == 1, "so does the newest one of a crowd");
+	ok(ticks_in_a_crowd(0, 5) == 3 * 2500 / 512 + 1,
+	   "before cluster version 3, leases expire strictly in the order of their deadlines");
 }
 
 static void byzantine_voters(void)
@@ -345,6 +399,7 @@ int main(void)
 {
 	seed_random();
 	expiry();
+	crowds();
 	byzantine_voters();
 	never_early();
 	estimates();

@@ -87,17 +87,17 @@ start()
 	pids="$pids $pid"
 }
 
-# build_first_release: set $old to a directory with the pbftd of the first release, or fail if the
-# tree has no history. Tests share one build.
-build_first_release()
+# build_release COMMIT: set $old to a directory with the pbftd of this release, or fail if the tree
+# has no history. Tests share one build.
+build_release()
 {
-	git -c safe.directory='*' -C "$USER_TEST" cat-file -e 6bf6368: 2>/dev/null || return
-	old=$USER_TEST/build/first-release/build/bin
+	git -c safe.directory='*' -C "$USER_TEST" cat-file -e "$1:" 2>/dev/null || return
+	old=$USER_TEST/build/release-$1/build/bin
 	# shellcheck disable=SC2016 # the inner shell expands them
-	flock "$USER_TEST/build/first-release.lock" sh -c '[ -x "$1/build/bin/pbftd" ] ||
+	RELEASE=$1 flock "$USER_TEST/build/release-$1.lock" sh -c '[ -x "$1/build/bin/pbftd" ] ||
 		{ rm -rf "$1" && "$0" "$1" OPT=-O0 build/bin/pbftd; }' \
 		"$USER_TEST/scripts/first-release" "${old%/build/bin}" >make.log 2>&1 ||
-		bail "the first release cannot be built: $(tail -n 1 make.log)"
+		bail "release $1 cannot be built: $(tail -n 1 make.log)"
 }
 
 # start_all [OPTION...]: start four new replicas, and wait until they have answered an operation

@@ -20,13 +20,42 @@ bool pbft_store_excludes_earlier_releases(const struct pbft_store *st)
 int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v)
 {
 	union record r;
+	u32 enabled = 0;
 	const int err = pbft_state_get_numbers(st, PBFT_SESSION_CLUSTER_VERSION, 0, sizeof(r),
-					       r.number, ARRAY_SIZE(r.number));
+					       r.number, ARRAY_SIZE(r.number)) ?:
+			pbft_store_enabled_version(st, NULL, &enabled);
 
 	*v = r.is;
-	if (pbft_store_excludes_earlier_releases(st))
-		v->active = max_t(u64, v->active, 1);
+	/* A restore from a snapshot keeps the enabled version, but not the votes. */
+	v->active = max_t(u64, v->active, enabled ?: pbft_store_excludes_earlier_releases(st));
 	return err;
+}
+
+u64 pbft_version_of_all(const struct pbft_cluster_version *v, const struct pbft_voters *voters,
+			u64 epoch)
+{
+	u64 least = v->epoch == epoch ? U64_MAX : 0;
+
+	for (u32 id = 0; id < voters->n; id++)
+		least = min(least, v->offer[id]);
+	return least;
+}
+
+/*
+ * Enable the rules of @version, for which all voters have voted. Wait while the membership changes,
+ * because an older machine may have been accepted as a voter before the version became active.
+ */
+static int enable(struct pbft_store *st, u64 version)
+{
+	u32 enabled;
+	const int err = pbft_store_enabled_version(st, NULL, &enabled);
+
+	if (err || version < PBFT_VERSION_UNANIMOUS || version <= enabled || st->members.next)
+		return err;
+	if (version > PBFT_CLUSTER_VERSION_MAX)
+		return pbft_store_error(st, -EINVAL, "the log enables cluster version %llu, and this release knows up to %u; upgrade this machine",
+					(unsigned long long)version, PBFT_CLUSTER_VERSION_MAX);
+	return pbft_store_enable_version(st, version);
 }
 
 /*
@@ -48,5 +77,6 @@ int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_ballo
 	if (pbft_is_quorum(b->voters, offering))
 		r.is.active = max(r.is.active, b->value);
 	return pbft_state_put_numbers(op->st, PBFT_SESSION_CLUSTER_VERSION, 0, r.number,
-				      ARRAY_SIZE(r.number));
+				      ARRAY_SIZE(r.number)) ?:
+	       enable(op->st, pbft_version_of_all(&r.is, b->voters, b->epoch));
 }

@@ -7,18 +7,22 @@
  *	0	the rules of the first releases
  *	1	a request may carry several operations
  *	2	state format 2 (store/format.h); only pbftd --migrate votes for it
+ *	3	mvcc shares the revocation of overdue leases among their deadlines
  *
  * A correct voter votes for version 1 only once all voters have said that they support it, and for
  * version 2 only once version 1 is active.
+ *
+ * From version 3 on there are two stages. The votes of a quorum make a version active, which only
+ * keeps older machines from becoming voters. The votes of all voters enable it, and only then do
+ * results change: code that follows a new rule asks pbft_store_enabled_version().
  */
 #ifndef PBFT_APPLY_CLUSTER_VERSION_H
 #define PBFT_APPLY_CLUSTER_VERSION_H
 
+#include "store/format.h"
 #include "voter_op.h"
 
-/* The highest cluster version that a daemon votes for unless it runs with --migrate. */
-#define PBFT_CLUSTER_VERSION		1
-#define PBFT_CLUSTER_VERSION_MAX	2	/* the highest version that this release knows */
+#define PBFT_VERSION_PACKED		1
 #define PBFT_CLUSTER_VERSION_MAGIC	"\0pbftcv\1"
 
 struct pbft_cluster_version {
@@ -33,6 +37,10 @@ struct pbft_cluster_version {
  * support neither.
  */
 bool pbft_store_excludes_earlier_releases(const struct pbft_store *st);
+
+/* Return the highest version that all @voters of @epoch have voted for. */
+u64 pbft_version_of_all(const struct pbft_cluster_version *v, const struct pbft_voters *voters,
+			u64 epoch);
 
 /*
  * Read the cluster version, or execute a voter's vote to raise it. Both return 0, or -errno with a

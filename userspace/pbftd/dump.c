@@ -6,6 +6,7 @@
 #include "dump.h"
 #include "services/mvcc/mvcc.h"
 #include "services/redis/redis.h"
+#include "store/format.h"
 #include "store/install.h"
 #include "store/offline.h"
 #include "lib/cli/output.h"
@@ -39,12 +40,14 @@ int pbft_dump_head(const struct options *o)
 	char text[2][2 * PBFT_DIGEST_LEN + 1];
 	struct pbft_digest root;
 	u8 generation;
+	u32 version;
 	int rc;
 
 	if (!st)
 		return EXIT_FAILED;
 	rc = pbft_store_generation(st, &generation);
-	if ((rc && rc != -ENOENT) || pbft_store_root(st, &root)) {
+	if ((rc && rc != -ENOENT) || pbft_store_root(st, &root) ||
+	    pbft_store_enabled_version(st, NULL, &version)) {
 		report_error("%s", st->err);
 		pbft_store_close(st);
 		return EXIT_FAILED;
@@ -58,6 +61,8 @@ int pbft_dump_head(const struct options *o)
 		printf(wants_json ? ",\"generation\":%u" : "\ngeneration %u", generation);
 	if (st->summed)
 		fputs(wants_json ? ",\"format\":2" : "\nformat 2", stdout);
+	if (version)
+		printf(wants_json ? ",\"version\":%u" : "\nversion %u", version);
 	puts(wants_json ? "}" : "");
 	pbft_store_close(st);
 	return output_complete() ? EXIT_OK : EXIT_FAILED;

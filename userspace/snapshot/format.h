@@ -7,9 +7,11 @@
 #define PBFT_SNAPSHOT_FORMAT_H
 
 #include "snapshot.h"
+#include "store/format.h"
 
 #define PBFT_SNAP_MAGIC		"PBFTSNAP"
-#define PBFT_SNAP_VERSION	1
+/* A state of cluster version 3 or above has format 2, which older releases refuse. */
+#define PBFT_SNAP_VERSION(enabled)	((enabled) ? 2u : 1u)
 #define PBFT_SNAP_ALGORITHM	"sha256-tree-1"
 /* The digest algorithm's name for a state with homomorphic page hashes (state format 2). */
 #define PBFT_SNAP_ALGORITHM_2	"lthash16-tree-2"

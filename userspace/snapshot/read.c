@@ -95,10 +95,10 @@ static int read_header(struct reader *r)
 	if (rc)
 		return rc;
 	memcpy(h, data, sizeof(*h));
-	if (le32_to_cpu(h->version) != PBFT_SNAP_VERSION)
+	if (!h->version || le32_to_cpu(h->version) > PBFT_SNAP_VERSION(true))
 		return pbft_snap_fail(r->err, -EBADMSG,
-				      "%s: the snapshot has format %u, and this program knows format %u",
-				      r->f->name, le32_to_cpu(h->version), PBFT_SNAP_VERSION);
+				      "%s: the snapshot has format %u, and this program knows formats 1 and 2",
+				      r->f->name, le32_to_cpu(h->version));
 	if (!is_name(h->service, sizeof(h->service)) || !is_name(h->algorithm, sizeof(h->algorithm)))
 		return damaged(r, "its header is malformed");
 	info->summed = !strcmp(h->algorithm, PBFT_SNAP_ALGORITHM_2);
@@ -129,14 +129,16 @@ static int parse_members(void *arg, u64 t, u32 status, const void *data, u32 len
 
 static int parse_service(void *arg, u64 t, u32 status, const void *data, u32 len)
 {
+	MDB_val name = { len, (void *)data };
 	struct reader *r = arg;
 
 	if (t != 1)
 		return 0;
-	if (len >= sizeof(r->service))
+	r->info->enabled = pbft_strip_version(&name);
+	if (name.mv_size >= sizeof(r->service))
 		return -EBADMSG;
-	memcpy(r->service, data, len);
-	r->service[len] = 0;
+	memcpy(r->service, name.mv_data, name.mv_size);
+	r->service[name.mv_size] = 0;
 	return 0;
 }
 
@@ -225,8 +227,13 @@ static int read_trailer(struct reader *r)
 		return rc;
 	if (memcmp(data, want.root, sizeof(want.root)))
 		return damaged(r, "its records do not match its digest");
-	if (memcmp(data, &want, sizeof(want)) || strcmp(r->service, r->info->service))
+	if (memcmp(data, &want, sizeof(want)) || strcmp(r->service, r->info->service) ||
+	    le32_to_cpu(r->header.version) != PBFT_SNAP_VERSION(r->info->enabled))
 		return damaged(r, "its header does not match its checksum or its records");
+	if (r->info->enabled > PBFT_CLUSTER_VERSION_MAX)
+		return pbft_snap_fail(r->err, -EBADMSG,
+				      "%s: the snapshot has cluster version %u, and this program knows up to %u",
+				      r->f->name, r->info->enabled, PBFT_CLUSTER_VERSION_MAX);
 	rc = fill(r, 1);
 	if (rc || r->len > r->at)
 		return rc ?: damaged(r, "more bytes follow its trailer");

@@ -280,6 +280,12 @@ static int drop_offers(struct pbft_store *st)
 	return pbft_state_put(st, PBFT_SESSION_SERVICE, 1, PBFT_ST_OK, number, res.len);
 }
 
+/* State format 1 ends at cluster version 1. No record depends on the rules of version 3. */
+static int drop_version(struct pbft_store *st, const struct pbft_snap_info *info)
+{
+	return info->enabled && !st->summed ? pbft_store_enable_version(st, 0) : 0;
+}
+
 /*
  * Store the Merkle tree of the restored state. Reuse the page digests in the snapshot's @tree,
  * unless the new cluster's file selects another state format.
@@ -320,8 +326,8 @@ static int done(struct pbft_snap_consumer *c, const struct pbft_snap_info *info,
 
 	r->st->head.time = info->head.time;
 	rc = rc ?: store_failed(r, put_members(r->st, &m) ?: put_origin(r, info, &m) ?:
-				   drop_offers(r->st) ?: put_tree(r->st, tree) ?:
-				   pbft_store_commit(r->st));
+				   drop_offers(r->st) ?: drop_version(r->st, info) ?:
+				   put_tree(r->st, tree) ?: pbft_store_commit(r->st));
 	pbft_members_free(&m);
 	return rc;
 }

@@ -177,7 +177,7 @@ static int put_all(struct writer *w, const struct pbft_snapshot *from, struct pb
 {
 	const struct pbft_snap_record end = { cpu_to_le16(PBFT_SNAP_END) };
 	struct pbft_snap_header h = {
-		.magic = PBFT_SNAP_MAGIC, .version = cpu_to_le32(PBFT_SNAP_VERSION),
+		.magic = PBFT_SNAP_MAGIC, .version = cpu_to_le32(PBFT_SNAP_VERSION(info->enabled)),
 		.epoch = cpu_to_le32(info->epoch), .cluster = cpu_to_le64(info->cluster),
 		.seq = cpu_to_le64(info->head.seq), .time = cpu_to_le64(info->head.time),
 		.saved = cpu_to_le64(info->saved),
@@ -208,7 +208,8 @@ static int describe(struct writer *w, const struct pbft_snapshot *from, struct p
 	info->summed = w->view.summed;
 	rc = rc ?: pbft_store_load_head(st, &w->view, &info->head, NULL) ?:
 	     pbft_store_identity(st, &info->cluster, &info->epoch) ?:
-	     pbft_store_stored_name(st, info->service);
+	     pbft_store_stored_name(st, info->service) ?:
+	     pbft_store_enabled_version(st, &w->view, &info->enabled);
 	if (!rc && !from && info->head.seq != st->head.seq)
 		return pbft_snap_fail(w->err, -EBUSY, "%s: a daemon has started meanwhile: try again",
 				      st->opts.dir);

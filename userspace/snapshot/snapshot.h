@@ -27,6 +27,7 @@ struct pbft_snap_info {
 	u64 pairs, bytes;
 	/* @root is computed with homomorphic hashes (state format 2) */
 	bool summed;
+	u32 enabled;		/* see pbft_store_enabled_version() */
 	struct pbft_digest root;	/* the state digest */
 	struct pbft_digest id;		/* see pbft_state_id() */
 	/* @origin and @members are set only when a file is read, not when it is saved. */

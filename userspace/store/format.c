@@ -23,11 +23,19 @@ static int mark_versioned(struct pbft_store *st)
 	return min(ret, 0);
 }
 
-int pbft_format_update(struct pbft_store *st)
+/* A voter marks its database before it votes, but a fetched or restored state arrives unmarked. */
+static int mark_if_enabled(struct pbft_store *st)
 {
-	u64 record[PBFT_STATE_NUMBERS_MAX] = { 0 };	/* record[0] is the cluster version */
-	const int err = st->summed ? 0 :
-			pbft_state_get_numbers(st, PBFT_SESSION_CLUSTER_VERSION, 0, sizeof(u64),
+	u32 version;
+	const int err = pbft_store_enabled_version(st, NULL, &version);
+
+	return err || !version ? err : pbft_store_mark_unanimous(st);
+}
+
+static int update_state_format(struct pbft_store *st)
+{
+	u64 record[PBFT_STATE_NUMBERS_MAX];	/* record[0] is the cluster version */
+	const int err = pbft_state_get_numbers(st, PBFT_SESSION_CLUSTER_VERSION, 0, sizeof(u64),
 					       record, ARRAY_SIZE(record));
 
 	if (err || !record[0])
@@ -39,6 +47,11 @@ int pbft_format_update(struct pbft_store *st)
 	for (u32 page = 0; page < PBFT_TREE_SPACE_PAGES; page++)
 		__set_bit(page, st->dirty);
 	return pbft_store_write_identity(st);
+}
+
+int pbft_format_update(struct pbft_store *st)
+{
+	return (st->summed ? 0 : update_state_format(st)) ?: st->summed ? mark_if_enabled(st) : 0;
 }
 
 int pbft_format_prepare(struct pbft_store *st, u64 ns)

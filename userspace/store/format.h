@@ -15,10 +15,24 @@
 #include "store.h"
 
 #define PBFT_VERSION_SUMMED	2	/* the cluster version from which the state has format 2 */
+/* The first cluster version that changes results, and thus needs the votes of all voters. */
+#define PBFT_VERSION_UNANIMOUS	3
+#define PBFT_CLUSTER_VERSION_MAX 3	/* the highest version that this release knows */
 
 /*
- * Switch to state format 2 in the open transaction if the cluster version requires it. The state
- * must not include a tentatively executed batch.
+ * Get the cluster version whose rules the state in @view follows, or 0 if it is below
+ * PBFT_VERSION_UNANIMOUS. With @view NULL, this is the state that execution sees.
+ */
+int pbft_store_enabled_version(struct pbft_store *st, const struct pbft_view *view, u32 *version);
+int pbft_store_enable_version(struct pbft_store *st, u32 version);
+/* Remove the version from the front of a state's service @name. Return it, or 0 if there is none. */
+u32 pbft_strip_version(MDB_val *name);
+/* Durably keep releases that lack PBFT_CLUSTER_VERSION_MAX from opening the database. */
+int pbft_store_exclude_older(struct pbft_store *st);
+
+/*
+ * Update the formats of state and database in the open transaction if the cluster version requires
+ * it. The state must not include a tentatively executed batch.
  */
 int pbft_format_update(struct pbft_store *st);
 /*

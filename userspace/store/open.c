@@ -28,6 +28,8 @@
  * digest in state format 1 (format.h). It records the service's name, unless that is kv.
  */
 #define FORMAT_VERSIONED 4
+/* Like FORMAT_SUMMED, for a replica that has voted for cluster version 3 or whose state has it. */
+#define FORMAT_UNANIMOUS 5
 /* open_env() maps eight times --map-size of address space, plus SPACE_MORE bytes. */
 #define SPACE_MORE	((size_t)64 << 30)
 #define SPACE_MAX	((size_t)1 << 46)
@@ -133,24 +135,37 @@ static int write_identity(struct pbft_store *st, u32 format)
 	return pbft_store_put(st, st->meta, "id", 2, &rec, sizeof(rec));
 }
 
-static bool is_versioned(struct pbft_store *st)
+static bool has_format(struct pbft_store *st, u32 format)
 {
 	MDB_val v;
 
 	return !pbft_store_get(st, st->txn, st->meta, "id", 2, &v) &&
 	       v.mv_size == sizeof(struct id_rec) &&
-	       le32_to_cpu(((const struct id_rec *)v.mv_data)->version) == FORMAT_VERSIONED;
+	       le32_to_cpu(((const struct id_rec *)v.mv_data)->version) == format;
 }
 
 int pbft_store_write_identity(struct pbft_store *st)
 {
-	return write_identity(st, st->summed ? FORMAT_SUMMED : is_versioned(st) ? FORMAT_VERSIONED :
+	const u32 marked = st->summed ? FORMAT_UNANIMOUS : FORMAT_VERSIONED;
+
+	return write_identity(st, has_format(st, marked) ? marked : st->summed ? FORMAT_SUMMED :
 				  pbft_store_is_kv(st) ? FORMAT_KV : FORMAT_SERVICE);
 }
 
 int pbft_store_mark_versioned(struct pbft_store *st)
 {
-	return is_versioned(st) ? 0 : write_identity(st, FORMAT_VERSIONED) ?: 1;
+	return has_format(st, FORMAT_VERSIONED) ? 0 : write_identity(st, FORMAT_VERSIONED) ?: 1;
+}
+
+int pbft_store_mark_unanimous(struct pbft_store *st)
+{
+	return has_format(st, FORMAT_UNANIMOUS) ? 0 : write_identity(st, FORMAT_UNANIMOUS);
+}
+
+int pbft_store_exclude_older(struct pbft_store *st)
+{
+	return has_format(st, FORMAT_UNANIMOUS) ? 0 :
+	       pbft_store_begin(st) ?: pbft_store_mark_unanimous(st) ?: pbft_store_commit(st);
 }
 
 int pbft_store_identity(struct pbft_store *st, u64 *cluster, u32 *epoch)
@@ -181,11 +196,12 @@ static int check_identity(struct pbft_store *st)
 	if (err || v.mv_size != sizeof(*rec) ||
 	    memcmp(rec->magic, FORMAT_MAGIC, sizeof(rec->magic)))
 		return refuse(st, -EINVAL, "this is not a database of pbftd");
-	if (le32_to_cpu(rec->version) < FORMAT_KV || le32_to_cpu(rec->version) > FORMAT_VERSIONED)
+	if (le32_to_cpu(rec->version) < FORMAT_KV || le32_to_cpu(rec->version) > FORMAT_UNANIMOUS)
 		return pbft_store_error(st, -EINVAL, "%s: the database has format %u, this program knows formats %u to %u",
 					o->dir, le32_to_cpu(rec->version), FORMAT_KV,
-					FORMAT_VERSIONED);
-	st->summed = le32_to_cpu(rec->version) == FORMAT_SUMMED;
+					FORMAT_UNANIMOUS);
+	st->summed = le32_to_cpu(rec->version) == FORMAT_SUMMED ||
+		     le32_to_cpu(rec->version) == FORMAT_UNANIMOUS;
 	named = le32_to_cpu(rec->version) >= FORMAT_SUMMED ?
 		!pbft_store_get(st, st->txn, st->meta, "service", 7, &v) :
 		le32_to_cpu(rec->version) == FORMAT_SERVICE;

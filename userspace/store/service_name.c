@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include "format.h"
 #include "offline.h"
 #include "state_record.h"
 
@@ -17,6 +18,9 @@
  * The reserved session that stores the service's name in the replicated state. With the name
  * included, states of different services have different digests, so a replica notices if it fetches
  * the state of another service.
+ *
+ * From cluster version 3 on, the name there begins with that version, as in "v3:mvcc". A release
+ * that lacks the version thus refuses the state, instead of executing by its older rules.
  */
 #define MARK	PBFT_SESSION_SERVICE
 
@@ -73,25 +77,64 @@ int pbft_store_stored_name(struct pbft_store *st, char name[PBFT_SERVICE_NAME_MA
 	return 0;
 }
 
-int pbft_store_check_state(struct pbft_store *st)
+u32 pbft_strip_version(MDB_val *name)
 {
-	const struct pbft_reply_rec *rec;
-	MDB_val name = { 2, "kv" }, v;
+	const char *s = name->mv_data;
+	u32 version = 0, at = 1;
+
+	while (at < min_t(size_t, name->mv_size, 4) && s[at] >= '0' && s[at] <= '9')
+		version = 10 * version + s[at++] - '0';
+	if (!version || at == name->mv_size || s[0] != 'v' || s[at] != ':')
+		return 0;
+	*name = (MDB_val){ name->mv_size - at - 1, (char *)s + at + 1 };
+	return version;
+}
+
+static int load_mark(struct pbft_store *st, const struct pbft_view *view, MDB_val *name, u32 *version)
+{
+	const size_t head = sizeof(struct pbft_reply_rec);
+	MDB_val v;
 	u8 key[5];
 	int err;
 
 	pbft_reply_key(key, MARK, 1);
-	err = pbft_store_get(st, st->txn, st->reply, key, sizeof(key), &v);
-	if (err && err != -ENOENT)
+	err = pbft_view_get(st, view, st->reply, key, sizeof(key), &v);
+	*name = err || v.mv_size < head ? (MDB_val){ 2, "kv" } :
+					  (MDB_val){ v.mv_size - head, (char *)v.mv_data + head };
+	*version = pbft_strip_version(name);
+	return err == -ENOENT ? 0 : err;
+}
+
+int pbft_store_enabled_version(struct pbft_store *st, const struct pbft_view *view, u32 *version)
+{
+	MDB_val name;
+
+	return load_mark(st, view, &name, version);
+}
+
+int pbft_store_enable_version(struct pbft_store *st, u32 version)
+{
+	char name[16 + PBFT_SERVICE_NAME_MAX];
+	const int at = version ? sprintf(name, "v%u:", version) : 0;
+
+	snprintf(name + at, sizeof(name) - at, "%s", pbft_store_service_name(st));
+	return pbft_state_put(st, MARK, 0, PBFT_ST_OK, name, strlen(name));
+}
+
+int pbft_store_check_state(struct pbft_store *st)
+{
+	MDB_val name;
+	u32 version;
+	const int err = load_mark(st, NULL, &name, &version);
+
+	if (err)
 		return err;
-	if (!err && v.mv_size >= sizeof(*rec)) {
-		rec = v.mv_data;
-		name.mv_data = (void *)rec->data;
-		name.mv_size = min(v.mv_size - sizeof(*rec), (size_t)PBFT_SERVICE_NAME_MAX);
-	}
+	if (version > PBFT_CLUSTER_VERSION_MAX)
+		return pbft_store_error(st, -EINVAL, "%s: the other replicas have cluster version %u, and this release knows up to %u; upgrade this machine",
+					st->opts.dir, version, PBFT_CLUSTER_VERSION_MAX);
 	if (is_our_service(st, &name))
 		return 0;
 	return pbft_store_error(st, -EINVAL, "%s: the other replicas have the service %.*s, and this one %s" REMEDY,
-				st->opts.dir, (int)name.mv_size, (const char *)name.mv_data,
-				pbft_store_service_name(st));
+				st->opts.dir, (int)min_t(size_t, name.mv_size, PBFT_SERVICE_NAME_MAX),
+				(const char *)name.mv_data, pbft_store_service_name(st));
 }

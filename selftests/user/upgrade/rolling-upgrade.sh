@@ -11,7 +11,7 @@
 release=6bf6368
 new=$bin
 
-if ! build_first_release; then
+if ! build_release 6bf6368; then
 	skip "replicas of $release and of today" "this tree has no history"
 	done_testing
 fi

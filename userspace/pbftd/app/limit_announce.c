@@ -25,6 +25,7 @@
 #define HAS_KEYS	2
 #define OFFERING	4
 #define RESIZING	8
+#define VERSION_SHIFT	4	/* the other bits are the sender's highest cluster version */
 
 /*
  * Announce to @peers the store size that we allow. The header fields "offset" and "seq" both carry
@@ -43,7 +44,8 @@ static void announce(const struct pbft_announce *r, u64 peers, bool ask)
 	const struct pbft_xfer_hdr h = {
 		PBFT_XFER_OF(PBFT_XFER_LIMIT), .rid = cpu_to_le32(ask ? ANSWER : 0),
 		.level = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0) |
-			 (r->offering & self ? OFFERING : 0) | (r->resizing & self ? RESIZING : 0),
+			 (r->offering & self ? OFFERING : 0) | (r->resizing & self ? RESIZING : 0) |
+			 r->version[r->backend->self] << VERSION_SHIFT,
 		.seq = cpu_to_le64(r->st->apply->limit_replicated ? r->st->opts.map_size : size),
 		.offset = cpu_to_le64(size),
 	};
@@ -203,6 +205,7 @@ int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pb
 	if (err)
 		return err;
 	*r = (struct pbft_announce){ .st = st, .backend = b, .can_vote = (u64)b->can_vote << b->self };
+	r->version[b->self] = b->can_vote ? PBFT_CLUSTER_VERSION_MAX : 0;
 	r->began_empty = !st->head.seq;
 	size = initial_size(r, recorded);
 	r->learning = !size;
@@ -282,6 +285,7 @@ void pbft_announce_recv(struct pbft_announce *r, u32 peer, const struct pbft_xfe
 	if (!r->allowed[peer])
 		r->slot = 0;
 	r->allowed[peer] = le64_to_cpu(h->level & CAN_VOTE ? h->offset : h->seq);
+	r->version[peer] = h->level >> VERSION_SHIFT;
 	r->can_vote = assign_bit(r->can_vote, peer, h->level & CAN_VOTE);
 	r->has_keys = assign_bit(r->has_keys, peer, h->level & HAS_KEYS);
 	r->offering = assign_bit(r->offering, peer, h->level & OFFERING);

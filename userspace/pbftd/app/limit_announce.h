@@ -37,6 +37,8 @@ struct pbft_announce {
 	 */
 	u64 offering;
 	u64 resizing;		/* voters whose --map-size differs from their announced size */
+	/* The highest cluster version that each voter knows, or 0 if that is below 3. */
+	u8 version[PBFT_N_MAX];
 	u64 ask_at;		/* earliest time to query the peers again */
 	u64 next;		/* when to repeat our announcement */
 	/*

@@ -3,7 +3,6 @@
 #include "apply/cluster_version.h"
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
-#include "store/format.h"
 #include "vote.h"
 
 /*
@@ -11,6 +10,11 @@
  * duration. An equally long pause follows each step.
  */
 #define PREPARE_STEP	(2 * NSEC_PER_MSEC)
+
+struct logged {
+	u64 lacking;		/* the voters that a vote was last logged to wait for */
+	bool unenabled;		/* the state has lacked our highest version since we started */
+};
 
 /*
  * Prepare the switch to state format 2 (store/format.h), which hashes pages differently. Start
@@ -24,8 +28,6 @@ static int offers_migration(struct pbft_proposal *p, const struct pbft_cluster_v
 	bool expected = st->opts.migrate;
 	int ready;
 
-	if (st->summed)
-		return 0;
 	/*
 	 * The voters have agreed on state format 2, and the store switches to it at its next
 	 * commit. Commit now, because an idle cluster may not reach a checkpoint for a long time.
@@ -40,12 +42,53 @@ static int offers_migration(struct pbft_proposal *p, const struct pbft_cluster_v
 	return ready > 0 ? st->opts.migrate : ready;
 }
 
-static void log_migration(u64 *logged, u64 lacking)
+static void log_waiting(struct pbft_proposal *p, const char *what, u64 lacking, u64 now)
 {
-	if (lacking && lacking != *logged)
-		pbft_log(LOG_INFO, "the migration to state format 2 waits for %s: every voter must run this release of pbftd, started with the cluster file (-c) and its key (-k)",
-			 REPLICAS(lacking));
-	*logged = lacking;
+	struct logged *l = p->state;
+
+	if (now - p->began < NSEC_PER_SEC)
+		return;
+	if (lacking && lacking != l->lacking)
+		pbft_log(LOG_INFO, "%s waits for %s: every voter must run this release of pbftd, started with the cluster file (-c) and its key (-k)",
+			 what, REPLICAS(lacking));
+	l->lacking = lacking;
+}
+
+static bool has_offered(const struct pbft_proposal *p, const struct pbft_cluster_version *is)
+{
+	return is->epoch == p->backend->epoch && is->offer[p->backend->self] >= p->value;
+}
+
+/*
+ * Propose our highest version once all voters have announced it. Our vote promises that this
+ * replica will follow the new rules, so first keep older releases from opening its database.
+ */
+static int propose_highest(struct pbft_proposal *p, const struct pbft_cluster_version *is, u64 now)
+{
+	const struct pbft_backend *b = p->backend;
+	struct logged *l = p->state;
+	u64 lacking = 0;
+	u32 enabled;
+	int err = pbft_store_enabled_version(p->st, NULL, &enabled);
+
+	p->value = PBFT_CLUSTER_VERSION_MAX;
+	if (!err && enabled >= p->value && l->unenabled)
+		pbft_log(LOG_NOTICE, "the cluster version is now %u; older releases can no longer use this database",
+			 enabled);
+	l->unenabled = enabled < p->value;
+	if (err || !l->unenabled)
+		return err;
+	for (u32 id = 0; id < b->voters.n; id++)
+		lacking |= (u64)(p->announce->version[id] < p->value) << id;
+	log_waiting(p, "the next cluster version", lacking, now);
+	if (lacking)
+		return 0;
+	err = pbft_store_exclude_older(p->st);
+	/* If a change of the membership has kept the votes from taking effect, repeat ours. */
+	if (has_offered(p, is) &&
+	    (p->st->members.next || pbft_version_of_all(is, &b->voters, b->epoch) < p->value))
+		return err ?: PBFT_VOTE_UNDERSTOOD;
+	return err ?: PBFT_VOTE_UNDERSTOOD | PBFT_VOTE_DUE;
 }
 
 /*
@@ -66,11 +109,13 @@ static int propose(struct pbft_proposal *p, u64 now)
 
 	if (ret)
 		return ret;
-	if (is.active < PBFT_CLUSTER_VERSION) {
-		if (st->opts.migrate && now - p->began >= NSEC_PER_SEC)
-			log_migration(p->state, lacking);
+	if (st->summed)
+		return propose_highest(p, &is, now);
+	if (is.active < PBFT_VERSION_PACKED) {
+		if (st->opts.migrate)
+			log_waiting(p, "the migration to state format 2", lacking, now);
 		ret = !lacking && (st->apply->wants_cluster_version || st->opts.migrate);
-		p->value = PBFT_CLUSTER_VERSION;
+		p->value = PBFT_VERSION_PACKED;
 	} else {
 		ret = offers_migration(p, &is, now);
 		p->value = PBFT_VERSION_SUMMED;
@@ -78,12 +123,12 @@ static int propose(struct pbft_proposal *p, u64 now)
 	flags = st->opts.migrate && !st->summed ? PBFT_VOTE_PENDING : 0;
 	if (ret <= 0)
 		return ret ?: flags;
-	if (is.epoch != b->epoch || is.offer[b->self] < p->value)
+	if (!has_offered(p, &is))
 		flags |= PBFT_VOTE_DUE;
 	return flags | PBFT_VOTE_UNDERSTOOD;
 }
 
 const struct pbft_vote_kind pbft_cluster_version_vote = {
 	.magic = PBFT_CLUSTER_VERSION_MAGIC, .execute = pbft_store_cluster_version_offer,
-	.size = sizeof(u64), .propose = propose,
+	.size = sizeof(struct logged), .propose = propose,
 };

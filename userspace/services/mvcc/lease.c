@@ -7,8 +7,9 @@
  * a renewal races with the expiry, their order in the log decides the outcome.
  */
 #include "mvcc.h"
+#include "store/format.h"
 
-/* One call of mvcc_expire_leases() stops expiring leases once it has deleted this many keys. */
+/* Each of the two passes of mvcc_expire_leases() stops after this many leases and keys. */
 #define EXPIRE_KEYS	1024
 
 struct lease {
@@ -200,26 +201,84 @@ int mvcc_op_revoke(struct mvcc *m, struct mvcc_reader *r)
 	return ret;
 }
 
+/*
+ * Revoke the lease whose deadline record has @key, and set @k to that key. Add the lease and its
+ * keys to *@done.
+ */
+static int expire(struct mvcc *m, const MDB_val *key, struct mvcc_key *k, u64 *done)
+{
+	const u64 id = mvcc_number_at(key, 9, 8);
+	struct lease l;
+	const int ret = load(m, id, &l) ?: end_lease(m, id, &l);
+
+	deadline_key(k, id, &l);
+	*done += 1 + l.keys;
+	m->op->st->apply->batch_work += (1 + l.keys) * (MVCC_WRITE + MVCC_SEEK);
+	return ret > 0 ? mvcc_damaged(m) : ret;
+}
+
+/*
+ * Revoke up to @share leases of each due deadline, from the latest one down to the one after
+ * @oldest. A lease with the deadline @oldest exists, and so ends the search.
+ */
+static int sweep(struct mvcc *m, u64 oldest, u64 share, u64 *done)
+{
+	u64 deadline = m->meta.clock + 1, left = 0;
+	struct mvcc_key k;
+	MDB_val key;
+	int err = 0;
+
+	while (!err && *done < EXPIRE_KEYS) {
+		if (!left)
+			key_of(&k, MVCC_DEADLINE, deadline);
+		err = pbft_op_key_before(m->op, k.b, k.len, &key);
+		if (err || mvcc_number_at(&key, 1, 8) <= oldest)
+			break;
+		left = (mvcc_number_at(&key, 1, 8) == deadline ? left : share) - 1;
+		deadline = mvcc_number_at(&key, 1, 8);
+		err = expire(m, &key, &k, done);
+	}
+	return err;
+}
+
+/*
+ * More leases are due than one tick revokes. From cluster version 3 on, serve all due deadlines in
+ * turn, so that a lease does not wait for a crowd of leases with another deadline. Within a
+ * deadline the highest id comes first, which normally has the shortest TTL.
+ */
+static int expire_fairly(struct mvcc *m, u64 oldest)
+{
+	u64 done = 0, before = U64_MAX;
+	u32 version;
+	int err = pbft_store_enabled_version(m->op->st, NULL, &version);
+
+	for (u64 share = 1; !err && version >= 3 && done != before; share *= 2) {
+		before = done;
+		err = sweep(m, oldest, share, &done);
+	}
+	return err;
+}
+
 int mvcc_expire_leases(struct mvcc *m)
 {
 	struct mvcc_key k;
 	MDB_val key, value;
-	struct lease l;
-	int ret = 0;
+	u64 done = 0;
+	int err;
 
 	mvcc_key(&k, MVCC_DEADLINE);
-	for (u64 done = 0; !ret && done < EXPIRE_KEYS; done += 1 + l.keys) {
-		u64 id;
+	while (!(err = mvcc_first(m, &k, 1, &key, &value))) {
+		const u64 deadline = mvcc_number_at(&key, 1, 8);
 
-		ret = mvcc_first(m, &k, 1, &key, &value);
-		if (ret || mvcc_number_at(&key, 1, 8) > m->meta.clock)
+		if (deadline > m->meta.clock)
+			return 0;
+		if (done >= EXPIRE_KEYS)
+			return expire_fairly(m, deadline);
+		err = expire(m, &key, &k, &done);
+		if (err)
 			break;
-		id = mvcc_number_at(&key, 9, 8);
-		ret = load(m, id, &l) ?: end_lease(m, id, &l);
-		deadline_key(&k, id, &l);
-		m->op->st->apply->batch_work += (1 + l.keys) * (MVCC_WRITE + MVCC_SEEK);
 	}
-	return ret > 0 ? mvcc_damaged(m) : ret == -ENOENT ? 0 : ret;
+	return err == -ENOENT ? 0 : err;
 }
 
 /* ---- listing ------------------------------------------------------------------------------- */

@@ -1,0 +1,85 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Cluster version 3 changes results. It begins only when no voter runs release a8125e34, which
+# afterwards refuses the databases and the state.
+# shellcheck source=selftests/user/lib.sh disable=SC2119,SC2317
+. "${0%/*}/../lib.sh"
+# shellcheck source=selftests/user/libjoined.sh
+. "$USER_TEST/selftests/user/libjoined.sh"
+
+has_version() { logs "$1" 'the cluster version is now 3'; }
+head_has() { pbftd --dump-head --db "$1" --service mvcc | grep -qx "$2"; }
+
+# run_with PROGRAMS I: start machine I with the daemon in this directory
+run_with() { sed -i "s|^[^ ]*pbftd|$1/pbftd|" "command.$2" && run "$2"; }
+
+# restores FORMAT: restore the snapshot for a cluster of this state format
+restores()
+{
+	sed "s/^Id = 0x.*/Id = 1/; s/^StateFormat = 2/StateFormat = $1/" cluster/cluster.conf >restored.conf
+	ctl snapshot restore snapshot -c restored.conf --db "restored.$1"
+}
+
+join_all
+for n in 0 1 2 3; do check "machine $n of a new cluster gets version 3" has_version $n; done
+agree rekey && votes 0 1 2 3
+stop 0 1 2 3
+ctl snapshot save "$(db 0)" snapshot || bail "no snapshot: $(cat err)"
+restores 2
+check "a restore keeps the version" head_has restored.2 'version 3'
+restores 1 && head_has restored.1 'seq 0' && ! head_has restored.1 'version 3'
+ok $? "a restore in state format 1 drops it"
+
+if ! build_release a8125e34; then
+	skip "replicas of a8125e34 and of today" "this tree has no history"
+	done_testing
+fi
+check "the old release refuses a restored database" \
+	exits 1 'has format 5' "$old/pbftd" --dump-head --db restored.2 --service mvcc
+"$old/pbftd" --dump-head --check --db restored.1 --service mvcc >out
+ok $? "it opens one that was restored in state format 1"
+
+rm -r cluster app m0 m1 m2 m3
+init_cluster
+for n in 0 1 2 3; do pbftctl join "$(bundle $n)" --userspace --dir m$n >command.$n; done
+for n in 0 1 2; do run $n; done
+run_with "$old" 3
+votes 0 1 2 3 || bail "old and new replicas do not work together"
+check "the new daemons wait for the old one" logs 0 'next cluster version waits for replica 3:'
+
+# More leases fall due than one tick revokes, so the two versions would differ in their order.
+PYTHONPATH=$USER_TEST/userspace/python LD_LIBRARY_PATH=$bin/../lib python3 - <<'END'
+import pbft
+from struct import pack
+
+with pbft.Client("app/cluster.conf", key="app/client.key", timeout=120) as c:
+    for n in range(60):
+        grant = bytes([8, 6]) + pack("<QQ", 0, 2)
+        c.call(b"\0pbftpk\1" + bytes([0, 64]) + 64 * (pack("<H", len(grant)) + grant))
+        c.put(f"held/{n}", "", lease=c.grant(2))
+END
+none_held() { app range held/ --prefix >held && [ ! -s held ]; }
+within 120 none_held && for n in $(seq 20); do app put more "$n"; done && votes 0 1 2 3
+ok $? "leases expire in a mixed cluster"
+check "no digest has differed" [ -z "$(grep -l 'digest mismatch' log.?)" ]
+
+stop 1
+run_with "$old" 1
+check "a machine can return to the old release while a voter has it" votes 1
+for n in 1 3; do stop $n && run_with "$bin" $n && votes $n; done
+for n in 0 1 2 3; do check "after the last upgrade, machine $n gets version 3" has_version $n; done
+for n in $(seq 40); do app put more "$n"; done
+stop 3
+run_with "$old" 3
+check "the old release refuses the database" logs 3 'has format 5'
+within 120 gone "$(cat pid.3)"
+find "$(db 3)" -maxdepth 1 -type f -delete
+run_with "$old" 3
+check "without a database, it refuses the state of the others" logs 3 'have the service v3:mvcc'
+within 120 gone "$(cat pid.3)"
+run_with "$bin" 3
+check "the new release fetches that state" votes 3
+stop 3
+check "the fetched state keeps the old release out too" \
+	exits 1 'has format 5' "$old/pbftd" --dump-head --db "$(db 3)" --service mvcc
+done_testing
