@@ -16,7 +16,7 @@
 #	make.sh BIN origin && tar -cSJf origin-NAME.tar.xz *
 #	make.sh BIN bundle && tar -cSJf bundle-NAME.tar.xz *
 #
-# With STATE_FORMAT=2 in the environment the cluster has that state format.
+# With STATE_FORMAT=2 in the environment the cluster has that state format, and the highest version.
 set -eu
 bin=$(realpath "$1")
 pids=() service=() settings=() size=()
@@ -78,6 +78,9 @@ if [ "${2-}" = members ]; then
 	cp present.conf cluster.conf
 fi
 for i in 0 1 2 3; do start $i --genesis; done
+for i in ${STATE_FORMAT:+0 1 2 3}; do
+	until grep -q 'the cluster version is now' "log$i"; do sleep 0.1; done
+done
 
 # The archive "members" has three epochs, of which replica 3 misses the last. Its file "next" holds
 # a further change that is signed but not submitted.
