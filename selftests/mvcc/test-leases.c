@@ -103,8 +103,8 @@ static u32 ticks_in_a_crowd(u32 version, u32 after)
 		for (u32 i = 0; clock % 2 && i < 2500; i++) {
 			char key[24];
 
-			sprintf(key, "%lld", (long long)++id);
-			CALL(PBFT_MVCC_GRANT, .lease = id, .ttl = 2);
+			CALL(PBFT_MVCC_GRANT, .lease = ++id, .ttl = 2);
+			sprintf(key, "%lld", (long long)id);
 			PUT(key, "", .lease = id);
 		}
 		if (clock == 1 + after)

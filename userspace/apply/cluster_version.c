@@ -31,16 +31,6 @@ int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_versio
 	return err;
 }
 
-u64 pbft_version_of_all(const struct pbft_cluster_version *v, const struct pbft_voters *voters,
-			u64 epoch)
-{
-	u64 least = v->epoch == epoch ? U64_MAX : 0;
-
-	for (u32 id = 0; id < voters->n; id++)
-		least = min(least, v->offer[id]);
-	return least;
-}
-
 /*
  * Enable the rules of @version, for which all voters have voted. Wait while the membership changes,
  * because an older machine may have been accepted as a voter before the version became active.
@@ -65,18 +55,19 @@ static int enable(struct pbft_store *st, u64 version)
  */
 int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_ballot *b)
 {
-	u64 offering = 0;
+	u64 offering = 0, least = U64_MAX;
 	union record r;
 	const int err = pbft_store_cluster_version(op->st, &r.is);
 
 	if (err)
 		return err;
 	pbft_ballot_record(b, &r.is.epoch, r.is.offer);
-	for (u32 id = 0; id < b->voters->n; id++)
+	for (u32 id = 0; id < b->voters->n; id++) {
 		offering |= (u64)(r.is.offer[id] >= b->value) << id;
+		least = min(least, r.is.offer[id]);
+	}
 	if (pbft_is_quorum(b->voters, offering))
 		r.is.active = max(r.is.active, b->value);
 	return pbft_state_put_numbers(op->st, PBFT_SESSION_CLUSTER_VERSION, 0, r.number,
-				      ARRAY_SIZE(r.number)) ?:
-	       enable(op->st, pbft_version_of_all(&r.is, b->voters, b->epoch));
+				      ARRAY_SIZE(r.number)) ?: enable(op->st, least);
 }

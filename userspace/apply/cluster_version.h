@@ -38,10 +38,6 @@ struct pbft_cluster_version {
  */
 bool pbft_store_excludes_earlier_releases(const struct pbft_store *st);
 
-/* Return the highest version that all @voters of @epoch have voted for. */
-u64 pbft_version_of_all(const struct pbft_cluster_version *v, const struct pbft_voters *voters,
-			u64 epoch);
-
 /*
  * Read the cluster version, or execute a voter's vote to raise it. Both return 0, or -errno with a
  * message in st->err.

@@ -68,6 +68,16 @@ run_with "$old" 1
 check "a machine can return to the old release while a voter has it" votes 1
 for n in 1 3; do stop $n && run_with "$bin" $n && votes $n; done
 for n in 0 1 2 3; do check "after the last upgrade, machine $n gets version 3" has_version $n; done
+
+ctl invite "$(machine 4)" && pbftctl join "$(bundle 4)" --userspace --dir m4 >command.4 &&
+	run_with "$old" 4
+too_old() { ! ctl doctor "$(db 0)" --time 1 && grep -q 'replica 4, runs release 0.1.0' out; }
+shows() { ctl cluster "$(db 0)" && grep -q "^ 4 .* standby .* $1\$" out; }
+check "doctor reports an old standby" within 120 too_old
+check "pbftctl cluster shows its release" within 120 shows 0.1.0
+stop 4 && run_with "$bin" 4
+check "an upgrade cures that" within 120 ctl doctor "$(db 0)" --time 1
+
 for n in $(seq 40); do app put more "$n"; done
 stop 3
 run_with "$old" 3

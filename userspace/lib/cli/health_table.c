@@ -131,6 +131,8 @@ static struct json_object *standby_json(const struct standby_row *s, u32 id)
 	put_string(o, "state", s->answers ? "standby" : "silent");
 	if (s->heard != UINT64_MAX)
 		put_string(o, "last_heard", timestamp_text(clock_ns(CLOCK_REALTIME) - s->heard).s);
+	if (s->answers)
+		put_u64(o, "disk_free", s->disk_free);
 	if (s->answers && s->release[0])
 		put_string(o, "version", s->release);
 	return o;

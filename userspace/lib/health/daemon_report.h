@@ -38,6 +38,8 @@
 /* The StateFormat of the cluster file with which the daemon started. Netlink does not carry it. */
 #define PBFT_DF_FORMAT_1	(1u << 16)
 #define PBFT_DF_FORMAT_2	(1u << 17)
+/* The cluster version keeps machines of release 0.1.0 from becoming voters. */
+#define PBFT_DF_VERSION_3	(1u << 18)
 
 /* This file in the database directory holds the error with which the daemon last exited. */
 #define PBFT_LAST_ERROR_FILE	"last-error"
@@ -86,6 +88,7 @@ struct pbft_daemon_report {
 } __packed;
 
 #define PBFT_RELEASE_LEN	16
+#define PBFT_RELEASE_UNNAMED	"0.1.0"
 
 /* What a standby publishes. Those of release 0.1.0 end before @release. */
 struct pbft_standby_report {

@@ -160,7 +160,7 @@ static void receive_standby_report(struct pbft_reporter *r, const struct pbft_ce
 			r->received_at[id] = now;
 		*old = got.report;
 		memcpy(r->reports.release[id], got.release[0] ? got.release :
-		       (const char [PBFT_RELEASE_LEN]) { "0.1.0" }, PBFT_RELEASE_LEN);
+		       (const char [PBFT_RELEASE_LEN]) { PBFT_RELEASE_UNNAMED }, PBFT_RELEASE_LEN);
 	}
 }
 

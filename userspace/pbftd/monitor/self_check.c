@@ -5,6 +5,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "apply/cluster_version.h"
 #include "lib/config/resolve.h"
 #include "lib/log/log.h"
 #include "lib/util/file.h"
@@ -301,6 +302,7 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 	const struct pbft_program *program = &c->program[switched];
 	const struct pbft_log_entry *logged = pbft_log_last();
 	const u64 clock = clock_ns(CLOCK_REALTIME);
+	struct pbft_cluster_version version;
 
 	if (!c->files_at || now - c->files_at >= FILES_EVERY) {
 		c->files_at = now;
@@ -314,6 +316,8 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 			       (program->binary ? PBFT_DF_PROGRAM_BINARY : 0));
 	if (file)
 		r->flags |= cpu_to_le32(file->state_format == 2 ? PBFT_DF_FORMAT_2 : PBFT_DF_FORMAT_1);
+	if (c->store && !pbft_store_cluster_version(c->store, &version) && version.active >= 3)
+		r->flags |= cpu_to_le32(PBFT_DF_VERSION_3);
 	if (c->store)
 		put_store(r, c->store);
 	else

@@ -11,8 +11,11 @@
  */
 #define PREPARE_STEP	(2 * NSEC_PER_MSEC)
 
+#define MUST_UPGRADE	"every voter must run this release of pbftd, started with the cluster file (-c) and its key (-k)"
+
 struct logged {
-	u64 lacking;		/* the voters that a vote was last logged to wait for */
+	u64 lacking, since;	/* the voters that the vote waits for, and since when */
+	bool done;		/* that has been logged */
 	bool unenabled;		/* the state has lacked our highest version since we started */
 };
 
@@ -42,16 +45,18 @@ static int offers_migration(struct pbft_proposal *p, const struct pbft_cluster_v
 	return ready > 0 ? st->opts.migrate : ready;
 }
 
-static void log_waiting(struct pbft_proposal *p, const char *what, u64 lacking, u64 now)
+/* Log once that @what has been waiting for the same voters, @lacking, for a second. */
+static void log_waiting(struct pbft_proposal *p, const char *what, u64 lacking, const char *why,
+			u64 now)
 {
 	struct logged *l = p->state;
 
-	if (now - p->began < NSEC_PER_SEC)
+	if (lacking != l->lacking)
+		*l = (struct logged){ lacking, now, false, l->unenabled };
+	if (!lacking || l->done || now - l->since < NSEC_PER_SEC)
 		return;
-	if (lacking && lacking != l->lacking)
-		pbft_log(LOG_INFO, "%s waits for %s: every voter must run this release of pbftd, started with the cluster file (-c) and its key (-k)",
-			 what, REPLICAS(lacking));
-	l->lacking = lacking;
+	l->done = true;
+	pbft_log(LOG_INFO, "%s waits for %s: %s", what, REPLICAS(lacking), why);
 }
 
 static bool has_offered(const struct pbft_proposal *p, const struct pbft_cluster_version *is)
@@ -80,13 +85,17 @@ static int propose_highest(struct pbft_proposal *p, const struct pbft_cluster_ve
 		return err;
 	for (u32 id = 0; id < b->voters.n; id++)
 		lacking |= (u64)(p->announce->version[id] < p->value) << id;
-	log_waiting(p, "the next cluster version", lacking, now);
-	if (lacking)
+	if (lacking) {
+		log_waiting(p, "the next cluster version", lacking, MUST_UPGRADE, now);
 		return 0;
+	}
+	for (u32 id = 0; id < b->voters.n; id++)
+		lacking |= (u64)(is->epoch != b->epoch || is->offer[id] < p->value) << id;
+	log_waiting(p, "the next cluster version", lacking,
+		    "its vote is missing, and older releases already refuse this database", now);
 	err = pbft_store_exclude_older(p->st);
 	/* If a change of the membership has kept the votes from taking effect, repeat ours. */
-	if (has_offered(p, is) &&
-	    (p->st->members.next || pbft_version_of_all(is, &b->voters, b->epoch) < p->value))
+	if (has_offered(p, is) && (lacking || p->st->members.next))
 		return err ?: PBFT_VOTE_UNDERSTOOD;
 	return err ?: PBFT_VOTE_UNDERSTOOD | PBFT_VOTE_DUE;
 }
@@ -113,7 +122,7 @@ static int propose(struct pbft_proposal *p, u64 now)
 		return propose_highest(p, &is, now);
 	if (is.active < PBFT_VERSION_PACKED) {
 		if (st->opts.migrate)
-			log_waiting(p, "the migration to state format 2", lacking, now);
+			log_waiting(p, "the migration to state format 2", lacking, MUST_UPGRADE, now);
 		ret = !lacking && (st->apply->wants_cluster_version || st->opts.migrate);
 		p->value = PBFT_VERSION_PACKED;
 	} else {
