@@ -52,15 +52,16 @@ int pbft_quota_uncharge(struct pbft_store *st, const u8 *key, u32 klen)
 /*
  * Return the last batch that is sure to fit within the store's size limit, by dividing the free
  * space by the most that one batch can add. A batch of the key-value store adds at most
- * @batch_limit bytes, because an operation grows the state by less than its own size. Other
- * services may write PBFT_OP_WRITES_MAX per operation.
+ * @batch_limit bytes, because an operation grows the state by less than its own size. A service
+ * that states no bound of its own may write PBFT_OP_WRITES_MAX per operation.
  */
 u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit)
 {
-	const u64 most = pbft_store_is_kv(st) ?
-			 batch_limit : (u64)PBFT_BATCH_MAX * PBFT_OP_WRITES_MAX;
+	const u64 most = pbft_store_is_kv(st) ? batch_limit :
+			 pbft_service_enforces_limit(st) ? st->service->batch_growth(batch_limit) :
+			 (u64)PBFT_BATCH_MAX * PBFT_OP_WRITES_MAX;
 
-	if (!batch_limit || st->used > st->limit || pbft_service_enforces_limit(st))
+	if (!batch_limit || st->used > st->limit)
 		return 0;
 	return min(st->head.seq + (st->limit - st->used) / most,
 		   st->limit_falls_at ? st->limit_falls_at - 1 : U64_MAX);

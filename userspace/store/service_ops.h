@@ -44,10 +44,10 @@ struct pbft_service_ops {
 	 */
 	bool confines;
 	/*
-	 * The service itself enforces the size limit st->limit and bounds the writes of each
-	 * operation, so the store refuses no write.
+	 * Optional: return the most bytes by which a batch of @size bytes can grow the state. Such
+	 * a service enforces the size limit st->limit itself, so the store refuses no write.
 	 */
-	bool enforces_limit;
+	u64 (*batch_growth)(u32 size);
 	/*
 	 * Optional: clients may read the records whose keys have this prefix, and wait for new ones
 	 * (apply/follow.c).
@@ -89,7 +89,7 @@ static inline const char *pbft_store_service_name(const struct pbft_store *st)
 
 static inline bool pbft_service_enforces_limit(const struct pbft_store *st)
 {
-	return st->service && st->service->enforces_limit;
+	return st->service && st->service->batch_growth;
 }
 
 /* Is the service the plain key-value store? No other service may have its name. */

@@ -64,4 +64,10 @@ check "a value put with --logged survives the kill of all replicas" [ "$(kv 101 
 check "a full database refuses a put with --logged" fill
 check "all acknowledged --logged writes are stored in the full database" \
 	[ "$(kv 101 list big | wc -l) $stored" = "20 20" ]
+
+stop_all
+rm -r db.? j.? status.?
+start_all --service mvcc
+check "mvcc: writes and reads with --logged are linearizable" linearizable
+check "mvcc: writes complete with LOGGED replies" within 120 counted
 done_testing

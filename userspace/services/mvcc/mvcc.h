@@ -135,6 +135,8 @@ void mvcc_begin_request(struct mvcc *m);
 int mvcc_charge_work(struct mvcc *m, u32 work);
 /* Refuse a request that would add @bytes to a full store. Deletions are never refused. */
 int mvcc_check_space(struct mvcc *m, u64 bytes);
+/* The callback batch_growth() of struct pbft_service_ops. */
+u64 mvcc_batch_growth(u32 size);
 
 /* ---- versions of keys (history.c) ------------------------------------------------------ */
 

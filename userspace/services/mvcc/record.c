@@ -200,3 +200,18 @@ int mvcc_check_space(struct mvcc *m, u64 bytes)
 	st->refused = true;
 	return PBFT_MVCC_NO_SPACE;
 }
+
+/*
+ * A short request can store much: a put may repeat a stored value, and a deletion or an expiry
+ * writes an event for each key. But none stores more than 256 bytes for each unit of its work.
+ *
+ * One request may begin just below BATCH_WORK. All later ones are small, and those that store a
+ * value take more than 16 bytes of the batch, or of the one upload that was being committed. Ticks
+ * are not refused, but only two run beyond BATCH_WORK, and each writes less than 32 MiB.
+ */
+u64 mvcc_batch_growth(u32 size)
+{
+	const u64 small_requests = size / 16 + PBFT_MVCC_ENTRIES_MAX;
+
+	return 256 * (BATCH_WORK + REQUEST_WORK + small_requests * SMALL_WORK) + 2 * (32 << 20);
+}
