@@ -357,12 +357,6 @@ bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 	return true;
 }
 
-/*
- * Answer @read from the cache, or return false to have the daemon answer it. The cache holds
- * committed state, so it cannot be used while clients have seen results of a batch that is not
- * committed yet. Asking the daemon is still worthwhile then, because that batch may have committed
- * by the time that the daemon answers.
- */
 bool pbft_cache_answer(struct pbft_cache *c, struct pbft_core *core, u64 now,
 		       const struct pbft_read *read)
 {

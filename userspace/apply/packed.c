@@ -92,6 +92,8 @@ int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out)
 {
 	const struct pbft_packed *p = whole->data;
 	const struct pbft_packed_op *o = pbft_packed_first(p);
+	/* The replica must see whether any result stems from a batch that may yet be undone. */
+	const bool tentative = st->tentative.where != PBFT_TENTATIVE_NONE;
 	struct pbft_packed_writer w = { .out = out };
 	bool full = false;
 	u32 records = 0;
@@ -113,7 +115,7 @@ int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out)
 			pbft_packed_add(&w, PBFT_PACKED_ALONE, NULL, 0);
 		} else {
 			pbft_packed_add(&w, op.status, op.result.out, op.result.len);
-			whole->since = max(whole->since, op.immutable ? 0 : op.since);
+			whole->since = max(whole->since, op.immutable && !tentative ? 0 : op.since);
 		}
 		records += op.records;
 		full = full || records > READ_RECORDS_MAX;

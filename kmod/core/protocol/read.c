@@ -12,6 +12,9 @@
  *
  * A LOGGED reply tells a client that its write is committed before the batch has executed
  * (logged.c). So READs are held until that batch has executed.
+ *
+ * The application's state may include a tentative batch (tentative.c). A result that this batch has
+ * not changed is sent at once. Any other result is held until the batch commits.
  */
 #include "core/internal.h"
 
@@ -127,38 +130,37 @@ static bool may_read(const struct pbft_core *c)
 
 /*
  * May we answer a READ from the state after batch @seq? Only if may_read() allows READs at all, and
- * @seq is the last executed batch. Also, we must not have sent clients the results of a later,
- * tentatively executed batch, because they have then seen a newer state.
+ * @seq is the last batch whose results we have sent to clients, even if that one is tentative.
  */
 bool pbft_reads_from(const struct pbft_core *c, u64 seq)
 {
-	return may_read(c) && seq == c->executed.seq && !c->tentative.answered;
+	return may_read(c) && seq == c->executed.seq + c->tentative.answered;
 }
 
 /* ---- answering READs ------------------------------------------------------ */
 
-static void reply(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
-		  u8 replier, const struct pbft_read_answer *ans)
+/* Build a reply which says that @ans holds from batch ans->since to batch @seq. */
+static struct pbft_buf *build_reply(struct pbft_core *c, const struct pbft_client *cl,
+				    const struct pbft_pending_read *r,
+				    const struct pbft_read_answer *ans, u64 seq)
 {
 	const struct pbft_result *res = ans->res;
-	struct pbft_batch_item it = { .client = cl->id, .session = session, .t = t };
-	struct pbft_buf *buf = pbft_reply_build(c, &it, c->executed.seq, res, ans->digest);
+	struct pbft_batch_item it = { .client = cl->id, .session = r->session, .t = r->t };
+	struct pbft_buf *buf = pbft_reply_build(c, &it, seq, res, ans->digest);
 	struct pbft_reply *m;
 
-	if (!buf) {
-		c->cnt.out_dropped++;
-		return;
-	}
+	if (!buf)
+		return NULL;
 	m = (void *)buf->data;
 	m->hdr.type = PBFT_READ_REPLY;
-	m->same = cpu_to_le16(min_t(u64, c->executed.seq - ans->since, U16_MAX));
-	if (pbft_reply_wanted(c, replier, res->len) < res->len) {
+	m->same = cpu_to_le16(min_t(u64, seq - ans->since, U16_MAX));
+	if (pbft_reply_wanted(c, r->replier, res->len) < res->len) {
 		m->flags |= PBFT_REPLY_DIGEST_ONLY;
 		m->result_len = 0;
 		buf->len = sizeof(*m);
 		m->hdr.length = cpu_to_le32(buf->len);
 	}
-	pbft_send_client(c, cl->id, buf);
+	return buf;
 }
 
 /* Tell the client to resubmit its READ as an ordered request, so that it need not time out. */
@@ -166,25 +168,33 @@ static void refuse(struct pbft_core *c, struct pbft_client *cl, u64 session, u64
 {
 	static const struct pbft_result none = { .status = PBFT_ST_ORDER };
 	const struct pbft_read_answer ans = { .since = c->executed.seq, .res = &none };
+	const struct pbft_pending_read r = { .session = session, .t = t };
 
 	c->cnt.reads_refused++;
-	reply(c, cl, session, t, PBFT_REPLIER_ALL, &ans);
+	pbft_send_client(c, cl->id, build_reply(c, cl, &r, &ans, c->executed.seq));
 }
 
-/*
- * Delay a READ until the application has executed all batches for which we have sent LOGGED replies
- * so far. Such a reply tells a client that its write is committed before it executes, so the client
- * expects to read that write. Later batches do not delay the READ.
- */
+/* Keep @buf, which is a READ or our reply to it, until batch @floor has executed and committed. */
 static void hold(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending_read *r,
-		 struct pbft_buf *buf)
+		 struct pbft_buf *buf, u64 floor)
 {
 	r->client = cl->id;
-	r->floor = c->logged.highest_sent;
+	r->floor = floor;
 	r->held = pbft_buf_get(buf);
 	c->client_memory += buf->cap;
 	c->cnt.reads_held++;
 	list_add_tail(&r->node, &c->held_reads);
+}
+
+/*
+ * Send the reply that waited for the tentative batch r->floor. If that batch was undone, read_floor
+ * has risen to it, and another batch may have committed in its place.
+ */
+static void release_reply(struct pbft_core *c, struct pbft_pending_read *r)
+{
+	if (r->floor > c->read_floor)
+		pbft_send_client(c, r->client, pbft_buf_get(r->held));
+	r->since = 0;
 }
 
 void pbft_reads_due(struct pbft_core *c)
@@ -194,12 +204,35 @@ void pbft_reads_due(struct pbft_core *c)
 
 		if (r->floor > c->executed.seq)
 			break;
-		if (may_read(c) && !read_expired(c, r))
+		if (!may_read(c) || read_expired(c, r))
+			r->since = 0;
+		else if (((const struct pbft_hdr *)r->held->data)->type == PBFT_READ)
 			submit_read(c, pbft_client_find(c, r->client), r, r->held);
 		else
-			r->since = 0;
+			release_reply(c, r);
 		pbft_read_unhold(c, r);
 	}
+}
+
+/*
+ * Send the application's answer @ans. It may come from the tentative batch after c->executed. An
+ * application also reports 0 in ans->since for results that can never change once they exist, such
+ * as a log's entries. Those may stem from the tentative batch, so 0 proves nothing.
+ */
+static void reply(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending_read *r,
+		  const struct pbft_read_answer *ans)
+{
+	const bool waits = ans->seq > c->executed.seq && (ans->since == ans->seq || !ans->since);
+	struct pbft_buf *buf = build_reply(c, cl, r, ans, waits ? ans->seq : c->executed.seq);
+
+	c->cnt.reads++;
+	if (!waits || !buf) {
+		pbft_send_client(c, cl->id, buf);
+		return;
+	}
+	r->since = c->now;
+	hold(c, cl, r, buf, ans->seq);
+	pbft_buf_put(buf);
 }
 
 void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
@@ -221,8 +254,9 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	}
 	r->replier = m->replier;
+	/* A client that has a LOGGED reply expects to read its write. Later batches cause no delay. */
 	if (c->logged.highest_sent > c->executed.seq)
-		hold(c, cl, r, pkt->buf);
+		hold(c, cl, r, pkt->buf, c->logged.highest_sent);
 	else
 		submit_read(c, cl, r, pkt->buf);
 }
@@ -291,8 +325,7 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 		if (ans->res && ans->seq <= c->executed.seq && !c->repairing)
 			reply_stored(c, cl, r->session, r->t, ans->res);
 	} else if (ans->res && pbft_reads_from(c, ans->seq)) {
-		c->cnt.reads++;
-		reply(c, cl, r->session, r->t, r->replier, ans);
+		reply(c, cl, r, ans);
 	} else {
 		refuse(c, cl, r->session, r->t);
 	}

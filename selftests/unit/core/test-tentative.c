@@ -260,6 +260,56 @@ static void test_suspended(void)
 	peers_read_only = false;
 }
 
+/* Answer READ @number from the state after batch 2, with a result that batch @since has set. */
+static bool read_is_answered(u64 number, u64 since)
+{
+	static const struct pbft_result res = { .status = PBFT_ST_OK };
+	const struct pbft_read_answer ans = { .seq = 2, .since = since, .res = &res };
+
+	peers_forget(&p);
+	peers_read(&p, PEERS_CLIENT, number);
+	pbft_read_done(p.core, p.now, &p.read, &ans);
+	peers_drain(&p);
+	return p.sent[PBFT_READ_REPLY];
+}
+
+static bool read_reply_is(u64 number, u64 seq, u16 same)
+{
+	return p.reply.status == PBFT_ST_OK && le64_to_cpu(p.reply.t) == number &&
+	       le64_to_cpu(p.reply.hdr.seq) == seq && le16_to_cpu(p.reply.same) == same;
+}
+
+/* READs meet the tentative batch 2, which then commits if @kept, and is otherwise replaced. */
+static void test_reads(bool kept)
+{
+	struct peers_batch b = peers_one(2, 2), other = peers_one(2, 2);
+	struct pbft_digest d;
+
+	peers_read_only = true;
+	start(1);
+	prepare(&b);
+	execute(2);
+	ok(read_is_answered(1, 1) && read_reply_is(1, 1, 0),
+	   "a result that the tentative batch has not changed is sent at once, for the batch before");
+	ok(!read_is_answered(2, 0), "a result that claims never to change is held");
+	ok(!read_is_answered(3, 2), "a result that the tentative batch has changed is held");
+	if (kept) {
+		commit(&b);
+		ok(p.sent[PBFT_READ_REPLY] == 2 && read_reply_is(3, 2, 0), "the commit releases both");
+	} else {
+		other.time = 9;
+		d = peers_batch_digest(&other);
+		peers_committed(&p, 2, 2, &d);
+		peers_committed(&p, 3, 2, &d);
+		peers_batch(&p, PBFT_BATCH, 2, 0, &other, true);
+		ok(!execute(2) && executed() == 2 && !p.sent[PBFT_READ_REPLY],
+		   "neither is sent if another batch commits");
+	}
+	ok(read_is_answered(3, 2) && read_reply_is(3, 2, 0), "the READ's slot is free afterwards");
+	peers_stop(&p);
+	peers_read_only = false;
+}
+
 /* An OUT_OF_ORDER result must not be sent tentatively, but only after the batch has committed. */
 static void test_refused(void)
 {
@@ -331,6 +381,8 @@ int main(void)
 	test_another();
 	test_rebound();
 	test_suspended();
+	test_reads(true);
+	test_reads(false);
 	test_refused();
 	test_client_gone(true);
 	test_client_gone(false);
