@@ -2,11 +2,14 @@
 /*
  * The userspace replica's journal. core/journal/output_commit.h determines which outputs wait for
  * it. It is written at the end of each iteration of the event loop, so that all records of one
- * iteration share a flush.
+ * iteration share a flush. A thread waits for the disk, so that the replica keeps serving.
  */
 #include <errno.h>
 #include <sys/random.h>
 #include "replica_priv.h"
+
+/* The event loop itself waits for a disk that syncs faster, because two wake-ups take as long. */
+#define QUICK_SYNC	50000
 
 void rep_disk_unbind(struct pbft_replica *r)
 {
@@ -14,16 +17,80 @@ void rep_disk_unbind(struct pbft_replica *r)
 		pbft_output_queue_unbind(&r->disk.durable.outq);
 }
 
+static int timed_sync(void *arg)
+{
+	struct rep_disk *d = arg;
+	const u64 began = now_ns();
+	const int err = pbft_durable_sync(&d->durable);
+
+	d->sync_time = (3 * d->sync_time + now_ns() - began) / 4;
+	return err;
+}
+
+static void end_flush(struct pbft_replica *r, int err)
+{
+	r->disk.syncing = false;
+	if (!r->disk.durable.async)
+		pbft_monitor_flush_end(r->monitor, now_ns());
+	pbft_durable_flush_end(&r->disk.durable, err);
+}
+
+static void begin_flush(struct pbft_replica *r, bool wait)
+{
+	struct rep_disk *d = &r->disk;
+	int err;
+
+	rep_flush(r);	/* first send the datagrams that need not wait for the disk */
+	err = pbft_durable_flush_begin(&d->durable);
+	if (!d->durable.async)
+		pbft_monitor_flush_begin(r->monitor, now_ns());
+	if (err || wait || !d->worker || d->sync_time < QUICK_SYNC) {
+		end_flush(r, err ?: timed_sync(d));
+		return;
+	}
+	pbft_replica_journal(r, &d->before);
+	d->syncing = true;
+	pbft_worker_start(d->worker);
+}
+
+/*
+ * A flush lets us carry out the core's outputs that waited for the disk. That may produce new
+ * journal records, so repeat until no flush is due.
+ */
+static void flush_all(struct pbft_replica *r, bool wait)
+{
+	struct rep_disk *d = &r->disk;
+	int err;
+
+	while (d->mode && (d->syncing || pbft_durable_flush_due(&d->durable))) {
+		if (!d->syncing)
+			begin_flush(r, wait);
+		else if (pbft_worker_collect(d->worker, wait, &err))
+			end_flush(r, err);
+		else
+			break;
+	}
+}
+
 void rep_disk_commit(struct pbft_replica *r)
 {
-	/*
-	 * A flush lets us carry out the core's outputs that waited for the disk. That may produce
-	 * new journal records, so repeat until no flush is due.
-	 */
-	while (r->disk.mode && pbft_durable_flush_due(&r->disk.durable)) {
-		rep_flush(r);	/* first send the datagrams that need not wait for the disk */
-		pbft_durable_flush(&r->disk.durable);
-	}
+	flush_all(r, true);
+}
+
+void rep_disk_advance(struct pbft_replica *r)
+{
+	flush_all(r, false);
+}
+
+void rep_disk_add_worker(struct pbft_replica *r)
+{
+	if (r->disk.mode == PBFT_JOURNAL_SYNC)
+		r->disk.worker = pbft_worker_new(timed_sync, &r->disk);
+}
+
+int pbft_replica_disk_fd(const struct pbft_replica *r)
+{
+	return r->disk.worker ? pbft_worker_fd(r->disk.worker) : -1;
 }
 
 /* ---- setup and teardown ------------------------------------------------------------------ */
@@ -36,20 +103,6 @@ static struct pbft_core *enter(void *arg)
 static void leave(void *arg)
 {
 	rep_drain(arg);
-}
-
-/*
- * Sync the journal and time it for the health monitor. @fd points to the fd in a struct rep_disk.
- */
-static int watched_sync(void *fd)
-{
-	struct pbft_replica *r = container_of(fd, struct pbft_replica, disk.fd);
-	int rc;
-
-	pbft_monitor_flush_begin(r->monitor, now_ns());
-	rc = pbft_journal_file_io(fd).sync(fd);
-	pbft_monitor_flush_end(r->monitor, now_ns());
-	return rc;
 }
 
 static int random_nonce(u8 nonce[PBFT_JOURNAL_NONCE], const char **why)
@@ -76,7 +129,6 @@ int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	d->durable.host.leave = leave;
 	d->durable.host.arg = r;
 	io = pbft_journal_file_io(&d->fd);
-	io.sync = watched_sync;
 	*why = "cannot stat the journal";
 	rc = pbft_journal_file_size(d->fd, &bytes);
 	if (rc)
@@ -123,6 +175,7 @@ int pbft_replica_down(struct pbft_replica *r)
 
 void rep_disk_close(struct pbft_replica *r)
 {
+	pbft_worker_free(r->disk.worker);
 	if (r->disk.mode)
 		pbft_durable_close(&r->disk.durable);
 }
@@ -132,9 +185,8 @@ void pbft_replica_journal(const struct pbft_replica *r,
 {
 	const struct pbft_durable *d = &r->disk.durable;
 
-	memset(out, 0, sizeof(*out));
-	out->mode = r->disk.mode;
-	if (!out->mode)
+	*out = r->disk.syncing ? r->disk.before : (struct pbft_replica_journal){ .mode = r->disk.mode };
+	if (!out->mode || r->disk.syncing)
 		return;
 	out->stats = d->journal.stats;
 	out->stats.size = d->journal.size;

@@ -122,13 +122,13 @@ void rep_drain(struct pbft_replica *r)
  */
 static void finish(struct pbft_replica *r)
 {
-	rep_disk_commit(r);
+	rep_disk_advance(r);
 	rep_flush(r);
 	while (r->applied && r->ops->flush) {
 		r->applied = false;
 		r->ops->flush(r->arg);
 		rep_drain(r);
-		rep_disk_commit(r);
+		rep_disk_advance(r);
 		rep_flush(r);
 	}
 }
@@ -383,6 +383,8 @@ int pbft_replica_create(struct pbft_replica **out,
 	 * journal that it has run before.
 	 */
 	flush(r);
+	if (cfg->disk_thread)
+		rep_disk_add_worker(r);
 	return 0;
 }
 
@@ -451,13 +453,13 @@ static int receive_burst(struct pbft_replica *r)
 
 static void sleep_for(struct pbft_replica *r, u64 ns)
 {
-	struct pollfd p = { .fd = r->fd, .events = POLLIN };
+	struct pollfd p[] = { { r->fd, POLLIN, 0 }, { pbft_replica_disk_fd(r), POLLIN, 0 } };
 	struct timespec ts = {
 		.tv_sec = ns / 1000000000u, .tv_nsec = ns % 1000000000u,
 	};
 
 	r->stats.polls++;
-	ppoll(&p, 1, &ts, NULL);
+	ppoll(p, ARRAY_SIZE(p), &ts, NULL);
 }
 
 int pbft_replica_poll(struct pbft_replica *r, u64 wait)

@@ -67,6 +67,7 @@ struct pbft_replica_config {
 	u32 journal_mode;		/* enum pbft_journal_mode */
 	/* Descriptor from pbft_journal_file_open(). It must stay open while the replica exists. */
 	int journal_fd;
+	bool disk_thread;		/* keep serving during a flush: see pbft_replica_disk_fd() */
 	u64 busy_poll;			/* ns to spin before sleeping; 0: never */
 	int socket_buffer;		/* size of the socket's buffers in bytes; 0: 4 MB */
 	bool no_offload;		/* disable GSO and GRO; see lib/util/udp.h */
@@ -116,6 +117,8 @@ int pbft_replica_down(struct pbft_replica *r);
 
 /* Return the replica's socket. Call pbft_replica_poll() when it is readable. */
 int pbft_replica_fd(const struct pbft_replica *r);
+/* Return a second such descriptor, which signals the end of a journal flush, or -1. */
+int pbft_replica_disk_fd(const struct pbft_replica *r);
 u64 pbft_replica_deadline(const struct pbft_replica *r);
 /*
  * Receive datagrams, run timers and callbacks, and send. Waits at most @wait ns for the first

@@ -10,6 +10,7 @@
 #include "lib/crypto/link.h"
 #include "lib/journal/file.h"
 #include "lib/util/udp.h"
+#include "lib/util/worker.h"
 #include "shared/replay.h"
 #include "replica.h"
 
@@ -67,6 +68,11 @@ struct rep_disk {
 	int fd;
 	bool old;		/* our journal lacks votes that peers have received from us */
 	struct pbft_durable durable;
+	struct pbft_worker *worker;	/* syncs the journal; NULL: the event loop always does */
+	bool syncing;		/* until it is collected, @worker owns durable.journal */
+	u64 sync_time;		/* how long recent syncs took; set by whoever syncs */
+	/* The journal's statistics when @worker began, because it may change them. */
+	struct pbft_replica_journal before;
 };
 
 struct pbft_replica {
@@ -186,6 +192,10 @@ int rep_disk_start(struct pbft_replica *r, const char **why);
 void rep_disk_close(struct pbft_replica *r);
 /* Write the pending records, and release the outputs that waited for them. */
 void rep_disk_commit(struct pbft_replica *r);
+/* Like rep_disk_commit(), but do not wait for a slow disk. A later call continues the work. */
+void rep_disk_advance(struct pbft_replica *r);
+/* Let a thread wait for a slow disk from now on. If none can be started, the event loop waits. */
+void rep_disk_add_worker(struct pbft_replica *r);
 /*
  * The application has detached from the replica, so discard the core's outputs that are still
  * queued for the application.

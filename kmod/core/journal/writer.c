@@ -163,16 +163,15 @@ static int upgrade(struct pbft_durable *d)
 	return pbft_journal_upgrade(j, PBFT_JOURNAL_BRIEF);
 }
 
-const char *pbft_durable_flush(struct pbft_durable *d)
+int pbft_durable_flush_begin(struct pbft_durable *d)
+{
+	return upgrade(d) ?: pbft_durable_append(d);
+}
+
+const char *pbft_durable_flush_end(struct pbft_durable *d, int err)
 {
 	const char *why;
-	int err;
 
-	if (d->failed)
-		return NULL;
-	err = upgrade(d) ?: pbft_durable_append(d);
-	if (!err)
-		err = pbft_durable_sync(d);
 	if (err) {
 		why = pbft_durable_failure(d, err);
 		fail(d, why);
@@ -182,6 +181,13 @@ const char *pbft_durable_flush(struct pbft_durable *d)
 	if (pbft_journal_wants_compaction(&d->journal))
 		pbft_durable_compact(d);
 	return NULL;
+}
+
+const char *pbft_durable_flush(struct pbft_durable *d)
+{
+	if (d->failed)
+		return NULL;
+	return pbft_durable_flush_end(d, pbft_durable_flush_begin(d) ?: pbft_durable_sync(d));
 }
 
 /* ---- wrappers around the host's I/O that remember errors ------------------- */

@@ -133,6 +133,12 @@ static inline bool pbft_durable_flush_due(const struct pbft_durable *d)
  * or why the journal failed; the core has then been stopped.
  */
 const char *pbft_durable_flush(struct pbft_durable *d);
+/*
+ * What pbft_durable_flush() does before and after pbft_durable_sync(). That step needs no lock, so
+ * a host without one can leave it to another thread. @err is the first error of the other two.
+ */
+int pbft_durable_flush_begin(struct pbft_durable *d);
+const char *pbft_durable_flush_end(struct pbft_durable *d, int err);
 
 /*
  * The steps of pbft_durable_flush(), for hosts that schedule them separately. The first two return

@@ -2,7 +2,8 @@
 /*
  * For LD_PRELOAD: a machine that lacks what the test machine has. libcrypto does not find the
  * algorithm $LACKS_ALGORITHM. Socket buffers are capped at $SOCKET_BUFFER_MAX bytes, as by
- * net.core.rmem_max and wmem_max, which a network namespace cannot set.
+ * net.core.rmem_max and wmem_max, which a network namespace cannot set. Each fdatasync() takes a
+ * millisecond longer if $SLOW_DISK is set, and hangs while the file of that name exists.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -10,6 +11,7 @@
 #include <stdlib.h>
 #include <strings.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #define REAL(function)	((typeof(function) *)dlsym(RTLD_NEXT, #function))
 
@@ -51,4 +53,13 @@ int setsockopt(int fd, int level, int option, const void *value, socklen_t len)
 	if (limit && (option == SO_RCVBUF || option == SO_SNDBUF) && *(const int *)value > max)
 		value = &max;
 	return REAL(setsockopt)(fd, level, option, value, len);
+}
+
+int fdatasync(int fd)
+{
+	const char *hangs = getenv("SLOW_DISK");
+
+	while (hangs && !usleep(1000) && !access(hangs, F_OK))
+		;
+	return REAL(fdatasync)(fd);
 }

@@ -241,6 +241,11 @@ static int user_fd(struct pbft_backend *b)
 	return pbft_replica_fd(to_user(b)->replica);
 }
 
+static int user_disk_fd(struct pbft_backend *b)
+{
+	return pbft_replica_disk_fd(to_user(b)->replica);
+}
+
 static u64 user_deadline(struct pbft_backend *b)
 {
 	return pbft_replica_deadline(to_user(b)->replica);
@@ -324,6 +329,7 @@ static const struct pbft_backend_ops user_ops = {
 	.peer_send = user_peer_send,
 	.peer_mtu = user_peer_mtu,
 	.fd = user_fd,
+	.disk_fd = user_disk_fd,
 	.deadline = user_deadline,
 	.poll = user_poll,
 	.tick = user_tick,
@@ -369,6 +375,7 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 	struct user *u = calloc(1, sizeof(*u));
 	struct pbft_replica_config cfg = {
 		.genesis = opts->genesis,
+		.disk_thread = true,
 		.busy_poll = opts->busy_poll,
 		.no_offload = opts->no_offload,
 		.self = opts->self,

@@ -66,6 +66,7 @@ struct pbft_backend_ops {
 
 	/* Return the descriptor to wait on. Call poll() when it is readable. */
 	int (*fd)(struct pbft_backend *b);
+	int (*disk_fd)(struct pbft_backend *b);		/* optional: a second one, or -1 */
 	u64 (*deadline)(struct pbft_backend *b);	/* next timer, or U64_MAX */
 	int (*poll)(struct pbft_backend *b);		/* process input without blocking */
 	/*

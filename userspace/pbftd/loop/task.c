@@ -105,11 +105,14 @@ static bool wait_for_input(struct daemon *d, int fd, u64 ns, bool wakes, bool se
 {
 	const struct timespec ts = { ns / NSEC_PER_SEC, ns % NSEC_PER_SEC };
 	const struct pbft_task *end = d->tasks + (serves ? d->n_tasks : d->n_hot);
-	struct pbft_task *owner[1 + 2 * PBFT_TASKS_MAX];
+	struct pbft_task *owner[2 + 2 * PBFT_TASKS_MAX];
 	struct pollfd p[ARRAY_SIZE(owner)];
-	u32 n = 1;
+	u32 n = 0, first;
 
-	p[0] = (struct pollfd){ .fd = fd, .events = POLLIN };
+	p[n++] = (struct pollfd){ .fd = fd, .events = POLLIN };
+	if (fd >= 0 && d->backend && d->backend->ops->disk_fd)
+		p[n++] = (struct pollfd){ d->backend->ops->disk_fd(d->backend), POLLIN, 0 };
+	first = n;
 	for (struct pbft_task *t = d->tasks; t < end; t++) {
 		if (t->client && t->client->session && wakes) {
 			p[n] = (struct pollfd){ pbft_client_fd(t->client->session), POLLIN, 0 };
@@ -122,7 +125,7 @@ static bool wait_for_input(struct daemon *d, int fd, u64 ns, bool wakes, bool se
 	}
 	if (ppoll(p, n, ns == U64_MAX ? NULL : &ts, NULL) <= 0)
 		return false;
-	for (u32 i = 1; i < n; i++) {
+	for (u32 i = first; i < n; i++) {
 		struct pbft_task *t = owner[i];
 
 		if (!p[i].revents)

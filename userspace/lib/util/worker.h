@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* A thread that runs one blocking function for an event loop, one call at a time. */
+#ifndef PBFT_LIB_UTIL_WORKER_H
+#define PBFT_LIB_UTIL_WORKER_H
+
+#include <stdbool.h>
+
+struct pbft_worker;
+
+/* Start a thread that will call @fn with @arg. Return NULL if that fails. */
+struct pbft_worker *pbft_worker_new(int (*fn)(void *arg), void *arg);
+/* Wait for a running call, and end the thread. @w may be NULL. */
+void pbft_worker_free(struct pbft_worker *w);
+/* Begin a call. The previous one must have been collected. */
+void pbft_worker_start(struct pbft_worker *w);
+/* Return a descriptor that is readable while a finished call waits to be collected. */
+int pbft_worker_fd(const struct pbft_worker *w);
+/* Collect the *@result of the call. Return false if it is still running and @wait is false. */
+bool pbft_worker_collect(struct pbft_worker *w, bool wait, int *result);
+
+#endif /* PBFT_LIB_UTIL_WORKER_H */
