@@ -60,13 +60,12 @@ static void begin_flush(struct pbft_replica *r, bool wait)
 static void flush_all(struct pbft_replica *r, bool wait)
 {
 	struct rep_disk *d = &r->disk;
-	int err;
 
 	while (d->mode && (d->syncing || pbft_durable_flush_due(&d->durable))) {
 		if (!d->syncing)
 			begin_flush(r, wait);
-		else if (pbft_worker_collect(d->worker, wait, &err))
-			end_flush(r, err);
+		else if (wait || pbft_worker_has_finished(d->worker))
+			end_flush(r, pbft_worker_collect(d->worker));
 		else
 			break;
 	}

@@ -12,12 +12,9 @@
  * thread commits the checkpoint itself. LMDB cannot pass a write transaction to another thread.
  */
 #include <errno.h>
-#include <pthread.h>
-#include <signal.h>
-#include <stdatomic.h>
 #include "cache.h"
+#include "lib/util/worker.h"
 
-#define STACK_BYTES	(512u << 10)
 /* The buffer of changed records is freed after a commit if it is larger than this. */
 #define CHANGES_KEPT	(4u << 20)
 
@@ -25,9 +22,8 @@ struct pbft_background {
 	struct pbft_store writer;	/* the commit thread's own copy of the store */
 	struct buf changes;		/* the new contents of the changed records */
 	u64 oldest;			/* oldest snapshot that the undo log must still cover */
-	pthread_t thread;
-	bool running;			/* the thread has not been joined */
-	atomic_bool finished;
+	struct pbft_worker *worker;
+	bool running;			/* the thread's result has not been collected */
 	bool pending;			/* the checkpoint's digest has not been collected yet */
 	/* The thread's error. It is never cleared, because a failed commit has lost its changes. */
 	int err;
@@ -49,7 +45,7 @@ static int write_changes(struct pbft_store *st, const struct buf *c)
 	return err;
 }
 
-static void *run(void *arg)
+static int run(void *arg)
 {
 	struct pbft_background *b = arg;
 
@@ -57,8 +53,7 @@ static void *run(void *arg)
 		 pbft_store_write_checkpoint(&b->writer, b->oldest);
 	if (b->err)
 		pbft_store_abort(&b->writer);
-	atomic_store(&b->finished, true);
-	return NULL;
+	return b->err;
 }
 
 /*
@@ -117,7 +112,7 @@ int pbft_store_join(struct pbft_store *st)
 	int err;
 
 	if (pbft_store_busy(st)) {
-		pthread_join(b->thread, NULL);
+		pbft_worker_collect(b->worker);
 		b->running = false;
 		err = finish(st, b);
 		if (err) {
@@ -129,25 +124,6 @@ int pbft_store_join(struct pbft_store *st)
 		return 0;
 	memcpy(st->err, b->writer.err, sizeof(st->err));
 	return b->err;
-}
-
-/* Start the thread with all signals blocked except SIGBUS and SIGSEGV, which faults raise. */
-static bool spawn(struct pbft_background *b)
-{
-	pthread_attr_t attr;
-	sigset_t all;
-	bool ok;
-
-	sigfillset(&all);
-	sigdelset(&all, SIGBUS);
-	sigdelset(&all, SIGSEGV);
-	if (pthread_attr_init(&attr))
-		return false;
-	atomic_store(&b->finished, false);
-	ok = !pthread_attr_setstacksize(&attr, STACK_BYTES) &&
-	     !pthread_attr_setsigmask_np(&attr, &all) && !pthread_create(&b->thread, &attr, run, b);
-	pthread_attr_destroy(&attr);
-	return ok;
 }
 
 int pbft_store_checkpoint_start(struct pbft_store *st)
@@ -175,9 +151,12 @@ int pbft_store_checkpoint_start(struct pbft_store *st)
 	b->oldest = pbft_store_evict_snapshots(st);
 	copy_to_writer(st, &b->writer);
 	b->pending = true;
-	b->running = spawn(b);
-	if (b->running)
+	b->worker = b->worker ?: pbft_worker_new(run, b);
+	b->running = b->worker;
+	if (b->running) {
+		pbft_worker_start(b->worker);
 		return 0;
+	}
 	run(b);
 	return finish(st, b) ?: pbft_store_join(st);
 }
@@ -193,7 +172,7 @@ int pbft_store_checkpoint_collect(struct pbft_store *st, bool wait, struct pbft_
 	struct pbft_background *b = st->background;
 
 	if (!pbft_store_checkpoint_pending(st) ||
-	    (b->running && !wait && !atomic_load(&b->finished)))
+	    (b->running && !wait && !pbft_worker_has_finished(b->worker)))
 		return 0;
 	b->pending = false;
 	if (pbft_store_join(st))
@@ -210,6 +189,7 @@ void pbft_background_free(struct pbft_store *st)
 	if (!b)
 		return;
 	pbft_store_join(st);
+	pbft_worker_free(b->worker);
 	pbft_page_sum_free(&b->writer.sum);
 	free(b->changes.data);
 	free(b);

@@ -89,14 +89,16 @@ int pbft_worker_fd(const struct pbft_worker *w)
 	return w->fd;
 }
 
-bool pbft_worker_collect(struct pbft_worker *w, bool wait, int *result)
+bool pbft_worker_has_finished(const struct pbft_worker *w)
+{
+	return atomic_load(&w->finished);
+}
+
+int pbft_worker_collect(struct pbft_worker *w)
 {
 	eventfd_t count;
 
-	if (!wait && !atomic_load(&w->finished))
-		return false;
 	TEMP_FAILURE_RETRY(eventfd_read(w->fd, &count));
-	atomic_store(&w->finished, false);
-	*result = w->result;
-	return true;
+	atomic_exchange(&w->finished, false);	/* reading it orders us after the call's writes */
+	return w->result;
 }

@@ -15,7 +15,8 @@ void pbft_worker_free(struct pbft_worker *w);
 void pbft_worker_start(struct pbft_worker *w);
 /* Return a descriptor that is readable while a finished call waits to be collected. */
 int pbft_worker_fd(const struct pbft_worker *w);
-/* Collect the *@result of the call. Return false if it is still running and @wait is false. */
-bool pbft_worker_collect(struct pbft_worker *w, bool wait, int *result);
+bool pbft_worker_has_finished(const struct pbft_worker *w);
+/* Wait until the call has finished, and return its result. */
+int pbft_worker_collect(struct pbft_worker *w);
 
 #endif /* PBFT_LIB_UTIL_WORKER_H */
