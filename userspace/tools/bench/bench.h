@@ -6,6 +6,7 @@
 #include <pbft/client.h>
 #include <pbft/key.h>
 #include <pbft/kv.h>
+#include <pbft/mvcc.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -51,6 +52,7 @@ struct config {
 	u64 timeout;		/* ns, for one operation */
 	bool sequential;	/* keys are used in order */
 	bool logged;		/* count a write as done once it is ordered, before it executes */
+	bool mvcc;		/* send the requests of <pbft/mvcc.h>, as pbft-etcd does */
 	bool one_socket;	/* all clients share one socket */
 	bool no_offload;	/* disable GSO and GRO */
 };
@@ -72,6 +74,7 @@ struct bench_op {
 struct bench_client {
 	struct bench *bench;
 	struct pbft_client *client;
+	struct pbft_mvcc *mvcc;	/* with --mvcc */
 	u32 id;
 	u32 busy;
 	u64 rng;
@@ -120,14 +123,16 @@ struct bench {
 void read_config(int argc, char **argv, struct config *cfg);
 
 /* workload.c */
-int workload_encode(struct bench *b, struct bench_op *op, void *out, size_t cap);
-/* Check the result of @op and append it to the history. @err is as in pbft_done_fn. */
-bool workload_result(struct bench *b, const struct bench_op *op, u64 now, int err,
-		     u8 status, const void *data, u32 len);
+/* Submit the next operation of op->client. Return 0 or an error. */
+int workload_submit(struct bench *b, struct bench_op *op);
+/* Append @op to the history. @result is its word there, or NULL if the result was malformed. */
+void history_add(struct bench *b, const struct bench_op *op, u64 now, int err, const char *result);
 bool history_open(struct bench *b);
 bool history_close(struct bench *b);
 
 /* run.c */
+/* @op has ended. @err and @status are as in pbft_done_fn, and @result as in history_add(). */
+void bench_op_done(struct bench_op *op, int err, u8 status, const char *result, u32 len);
 bool bench_run(struct bench *b);
 u64 cpu_ns(void);
 

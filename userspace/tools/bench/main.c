@@ -42,6 +42,10 @@ static bool open_client(struct bench *b, struct bench_client *c, u32 id)
 		return false;
 	}
 	c->id = l.id;
+	if (b->cfg.mvcc && pbft_mvcc_open(&c->mvcc, c->client)) {
+		report_error("cannot set up a client: out of memory");
+		return false;
+	}
 	return true;
 }
 
@@ -84,6 +88,7 @@ static void close_clients(struct bench *b)
 	u32 i;
 
 	for (i = 0; b->clients && i < b->count; i++) {
+		pbft_mvcc_close(b->clients[i].mvcc);
 		pbft_client_close(b->clients[i].client);
 		free(b->clients[i].ops);
 	}

@@ -18,6 +18,7 @@ static const char help[] =
 "  -w, --workload W        A/B: requests of A and replies of B bytes (default 0/0);\n"
 "                          put, get, mix: the key-value service\n"
 "      --logged            wait only for the commit, except for a get\n"
+"      --mvcc              send put and get as pbft-etcd sends Put and Range\n"
 "  -d, --depth N           operations outstanding for each client, 1 to 64; default 1\n"
 "  -r, --rate N            run an open loop with a total of N evenly spaced operations\n"
 "                          per second; latency is measured from each scheduled start\n"
@@ -83,6 +84,8 @@ static void check_config(const struct config *cfg, bool has_clients)
 		bad_usage("--history needs the workload put, get or mix");
 	if (cfg->logged && cfg->workload == LOAD_GET)
 		bad_usage("--logged does not go with the workload get: a get must wait for its result");
+	if (cfg->mvcc && (cfg->workload == LOAD_ECHO || cfg->logged || cfg->one_socket))
+		bad_usage("--mvcc needs the workload put, get or mix, and goes with neither --logged nor --one-socket");
 	if (!cfg->ops && !cfg->seconds)
 		bad_usage("nothing to measure: --seconds is 0 and there is no --ops");
 	if (cfg->interval && cfg->interval < 1000000)
@@ -107,6 +110,7 @@ void read_config(int argc, char **argv, struct config *cfg)
 		{ "clients", .parse = parse_client_ids, .to = cfg->ids, .given = &has_clients },
 		{ "workload", 'w', .parse = parse_workload, .to = cfg },
 		{ "logged", .flag = &cfg->logged },
+		{ "mvcc", .flag = &cfg->mvcc },
 		{ "depth", 'd', .number32 = &cfg->depth, .range = NUMBER(1, PBFT_CLIENT_WINDOW) },
 		{ "rate", 'r', .parse = parse_rate, .to = &cfg->rate },
 		{ "seconds", 's', .number = &cfg->seconds, .range = duration },

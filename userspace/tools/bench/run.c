@@ -31,8 +31,6 @@ u64 cpu_ns(void)
 	return clock_ns(CLOCK_PROCESS_CPUTIME_ID);
 }
 
-static void op_done(void *arg, int err, u8 status, const void *data, u32 len);
-
 static struct bench_op *free_op(struct bench_client *c)
 {
 	u32 i;
@@ -46,24 +44,13 @@ static struct bench_op *free_op(struct bench_client *c)
 /* Submit one more operation for this client. Return false if it cannot take one. */
 static bool issue(struct bench_client *c, u64 due, u64 now)
 {
-	static u8 out[PBFT_OP_MAX];
 	struct bench *b = c->bench;
 	struct bench_op *op = free_op(c);
-	int len, err;
 
 	if (!op)
 		return false;
 	op->client = c;
-	len = workload_encode(b, op, out, sizeof(out));
-	if (len < 0)
-		return false;
-	if (op->read)
-		err = pbft_client_read(c->client, out, len, b->cfg.timeout, op_done, op);
-	else if (b->cfg.logged)
-		err = pbft_client_append(c->client, out, len, b->cfg.timeout, op_done, op, NULL);
-	else
-		err = pbft_client_submit(c->client, out, len, b->cfg.timeout, op_done, op);
-	if (err)
+	if (workload_submit(b, op))
 		return false;
 	op->busy = true;
 	op->due = due;
@@ -108,23 +95,22 @@ static void count_result(struct bench *b, const struct bench_op *op, u64 now,
 		b->measure_end = now;
 }
 
-static void op_done(void *arg, int err, u8 status, const void *data, u32 len)
+void bench_op_done(struct bench_op *op, int err, u8 status, const char *result, u32 len)
 {
-	struct bench_op *op = arg;
 	struct bench_client *c = op->client;
 	struct bench *b = c->bench;
 	u64 now = now_ns();
-	bool good;
 
 	op->busy = false;
 	c->busy--;
-	good = workload_result(b, op, now, err, status, data, len);
+	history_add(b, op, now, err, result);
 	if (err == -ECANCELED)
 		return;
 	if (err && !b->explained)
-		report_error("client %u: %s", c->id, pbft_client_explain(c->client, err));
+		report_error("client %u: %s", c->id,
+			     err > 0 ? pbft_mvcc_strerror(err) : pbft_client_explain(c->client, err));
 	b->explained |= err;
-	count_result(b, op, now, good, status, len);
+	count_result(b, op, now, result && !err, status, len);
 	if (!b->cfg.rate && may_issue(b))
 		issue(c, now, now);
 }
@@ -134,6 +120,14 @@ static void fill_client(struct bench_client *c, u64 now)
 	while (c->busy < c->bench->cfg.depth && may_issue(c->bench))
 		if (!issue(c, now, now))
 			break;
+}
+
+static void poll_own_socket(struct bench_client *c)
+{
+	if (c->mvcc)
+		pbft_mvcc_poll(c->mvcc, 0);
+	else
+		pbft_client_poll(c->client, 0);
 }
 
 /* Open loop: issue every operation that is due, to any client with a free slot. */
@@ -156,7 +150,7 @@ static void issue_arrivals(struct bench *b, u64 now)
 		tried = 0;
 		b->arrivals++;
 		if (!b->transport)
-			pbft_client_poll(c->client, 0);
+			poll_own_socket(c);
 	}
 }
 
@@ -248,7 +242,7 @@ static void poll_client(struct bench *b, u32 i)
 	if (b->transport)
 		pbft_transport_poll(b->transport, 0);
 	else
-		pbft_client_poll(b->clients[i].client, 0);
+		poll_own_socket(&b->clients[i]);
 }
 
 /* Poll every client whose deadline has passed. */
@@ -261,7 +255,8 @@ static void scan(struct bench *b, u64 now)
 
 		if (!b->cfg.rate)
 			fill_client(c, now);
-		if (!b->transport && pbft_client_deadline(c->client) <= now)
+		if (!b->transport &&
+		    (c->mvcc ? pbft_mvcc_deadline(c->mvcc) : pbft_client_deadline(c->client)) <= now)
 			poll_client(b, i);
 	}
 }

@@ -33,18 +33,18 @@ static int tag_text(const struct bench_op *op, char text[TAG_MAX])
 			(unsigned long long)op->number);
 }
 
-static int encode_put(struct bench *b, struct bench_op *op, void *out, size_t cap)
+/* Return the next value for @op to write, which is valid until the next call. */
+static struct pbft_slice next_value(struct bench *b, struct bench_op *op)
 {
 	static u8 value[PBFT_KV_VALUE_MAX + TAG_MAX];
-	char key[TAG_MAX], tag[TAG_MAX];
-	int klen = key_text(op->key, key), tlen;
-	u32 vlen = b->cfg.value_len;
+	char tag[TAG_MAX];
+	u32 tlen;
 
 	op->number = ++op->client->number;
 	tlen = tag_text(op, tag);
-	memset(value, ' ', vlen);
+	memset(value, ' ', b->cfg.value_len);
 	memcpy(value, tag, tlen);
-	return pbft_kv_put(out, cap, key, klen, value, max(vlen, (u32)tlen));
+	return (struct pbft_slice){ value, max(b->cfg.value_len, tlen) };
 }
 
 /*
@@ -58,29 +58,25 @@ static u32 next_key(const struct bench *b, struct bench_client *c)
 	return b->phase == PHASE_MEASURE ? b->issued % b->cfg.key_space : b->cfg.key_space - 1;
 }
 
-int workload_encode(struct bench *b, struct bench_op *op, void *out, size_t cap)
-{
-	char key[TAG_MAX];
-
-	if (b->cfg.workload == LOAD_ECHO)
-		return pbft_kv_echo(out, cap, b->cfg.request_len, b->cfg.reply_len);
-	op->key = next_key(b, op->client);
-	op->read = b->cfg.workload == LOAD_GET ||
-		   (b->cfg.workload == LOAD_MIX &&
-		    random_next(op->client) % 100 < b->cfg.read_percent);
-	if (!op->read)
-		return encode_put(b, op, out, cap);
-	return pbft_kv_get(out, cap, key, key_text(op->key, key));
-}
-
 /* ---- checking results ----------------------------------------------- */
+
+/* Return the start of @value, without its padding. */
+static const char *tag_of(const u8 *value, size_t len, char tag[TAG_MAX])
+{
+	u32 n;
+
+	for (n = 0; n < len && n < TAG_MAX - 1 && value[n] > ' ' && value[n] < 127; n++)
+		tag[n] = value[n];
+	tag[n] = '\0';
+	return n ? tag : "?";
+}
 
 /* Return the value that a GET found, without its padding, or NULL if the result is malformed. */
 static const char *read_tag(const void *data, u32 len, char tag[TAG_MAX])
 {
 	struct pbft_kv_reader r;
 	const u8 *value;
-	u32 vlen, n;
+	u32 vlen;
 	u8 code;
 
 	pbft_kv_read_init(&r, data, len);
@@ -90,10 +86,7 @@ static const char *read_tag(const void *data, u32 len, char tag[TAG_MAX])
 		return "nil";
 	if (code != PBFT_KV_OK || pbft_kv_read_string(&r, &value, &vlen))
 		return NULL;
-	for (n = 0; n < vlen && n < TAG_MAX - 1 && value[n] > ' ' && value[n] < 127; n++)
-		tag[n] = value[n];
-	tag[n] = '\0';
-	return n ? tag : "?";
+	return tag_of(value, vlen, tag);
 }
 
 static const char *answer(struct bench *b, const struct bench_op *op, int err,
@@ -113,11 +106,75 @@ static const char *answer(struct bench *b, const struct bench_op *op, int err,
 	return len == 1 && *(const u8 *)data == PBFT_KV_OK ? "ok" : NULL;
 }
 
-static void history_line(struct bench *b, const struct bench_op *op, u64 now,
-			 int err, const char *result)
+static void kv_done(void *arg, int err, u8 status, const void *data, u32 len)
+{
+	struct bench_op *op = arg;
+	char tag[TAG_MAX];
+
+	bench_op_done(op, err, status, answer(op->client->bench, op, err, status, data, len, tag), len);
+}
+
+static void mvcc_done(void *arg, int err, struct pbft_mvcc_response *res)
+{
+	const struct pbft_slice value = !err && res->n_kvs ? res->kvs->value : (struct pbft_slice){ 0 };
+	struct bench_op *op = arg;
+	char tag[TAG_MAX];
+
+	bench_op_done(op, err, PBFT_DONE, err ? "unknown" : !op->read ? "ok" :
+		      res->n_kvs ? tag_of(value.data, value.len, tag) : "nil", value.len);
+	pbft_mvcc_response_free(res);
+}
+
+/* ---- submitting operations ------------------------------------------ */
+
+static int submit_encoded(struct bench *b, struct bench_op *op, const void *out, int len)
+{
+	struct pbft_client *c = op->client->client;
+
+	if (len < 0)
+		return len;
+	if (op->read)
+		return pbft_client_read(c, out, len, b->cfg.timeout, kv_done, op);
+	if (b->cfg.logged)
+		return pbft_client_append(c, out, len, b->cfg.timeout, kv_done, op, NULL);
+	return pbft_client_submit(c, out, len, b->cfg.timeout, kv_done, op);
+}
+
+int workload_submit(struct bench *b, struct bench_op *op)
+{
+	static u8 out[PBFT_OP_MAX];
+	struct pbft_slice key, value = { 0 };
+	char name[TAG_MAX];
+
+	if (b->cfg.workload == LOAD_ECHO)
+		return submit_encoded(b, op, out,
+				      pbft_kv_echo(out, sizeof(out), b->cfg.request_len, b->cfg.reply_len));
+	op->key = next_key(b, op->client);
+	op->read = b->cfg.workload == LOAD_GET ||
+		   (b->cfg.workload == LOAD_MIX &&
+		    random_next(op->client) % 100 < b->cfg.read_percent);
+	key = (struct pbft_slice){ name, key_text(op->key, name) };
+	if (!op->read)
+		value = next_value(b, op);
+	if (b->cfg.mvcc) {
+		const struct pbft_mvcc_request rq = {
+			.type = op->read ? PBFT_MVCC_RANGE : PBFT_MVCC_PUT, .key = key, .value = value,
+		};
+
+		return pbft_mvcc_submit(op->client->mvcc, &rq, b->cfg.timeout, mvcc_done, op);
+	}
+	return submit_encoded(b, op, out, op->read ? pbft_kv_get(out, sizeof(out), name, key.len) :
+			      pbft_kv_put(out, sizeof(out), name, key.len, value.data, value.len));
+}
+
+/* ---- the history ---------------------------------------------------- */
+
+void history_add(struct bench *b, const struct bench_op *op, u64 now, int err, const char *result)
 {
 	char key[TAG_MAX], tag[TAG_MAX] = "-", returned[24] = "-";
 
+	if (!b->history)
+		return;
 	key_text(op->key, key);
 	if (!op->read)
 		tag_text(op, tag);
@@ -125,19 +182,8 @@ static void history_line(struct bench *b, const struct bench_op *op, u64 now,
 		snprintf(returned, sizeof(returned), "%llu", (unsigned long long)now);
 	if (fprintf(b->history, "%u %llu %s %s %s %s %s\n", op->client->id,
 		    (unsigned long long)op->invoked, returned,
-		    op->read ? "get" : "put", key, tag, result) < 0 && !b->history_lost)
+		    op->read ? "get" : "put", key, tag, result ?: "malformed") < 0 && !b->history_lost)
 		b->history_lost = errno;
-}
-
-bool workload_result(struct bench *b, const struct bench_op *op, u64 now, int err,
-		     u8 status, const void *data, u32 len)
-{
-	char tag[TAG_MAX];
-	const char *result = answer(b, op, err, status, data, len, tag);
-
-	if (b->history)
-		history_line(b, op, now, err, result ?: "malformed");
-	return result && !err;
 }
 
 bool history_open(struct bench *b)
