@@ -16,6 +16,9 @@
  *
  * The offered results are mostly values that were just written. Until they are read they may fill
  * only half of the cache, so that a stream of writes does not evict the results that are in use.
+ *
+ * An offered result may contain the stamp (PBFT_ENTRY_STAMP), which is an entry with its own tags.
+ * A lookup needs both to be valid, and copies the current stamp into the result.
  */
 #include "read_cache.h"
 #include "core/base/packed.h"
@@ -46,6 +49,8 @@ struct entry {
 	/* If @permit is set: the cache may answer that client's multi-operation READs too. */
 	bool unpacks;
 	bool digested;			/* @digest is valid; it is computed on the first hit */
+	bool stamped;			/* the result has the stamp's words at @stamp_at */
+	u16 stamp_at[2];
 	u16 tag[PBFT_TOPICS_MAX];
 	u8 bytes[];			/* the operation, followed by its result */
 };
@@ -64,6 +69,7 @@ struct pbft_cache {
 	struct list_head unread;
 	struct pbft_siphash_key secret;
 	struct entry *bucket[BUCKETS];
+	struct entry *stamp;		/* a bucket with at most one entry */
 	struct pbft_result packed;	/* result of the last multi-operation READ */
 	u8 packed_bytes[PBFT_OP_MAX];
 };
@@ -234,16 +240,11 @@ static void grant_permit(struct pbft_cache *c, u32 client, bool unpacks)
 	e->unpacks |= unpacks;
 }
 
-/*
- * Cache @res for @read. Return the new entry, or NULL if it is cached already or memory is short.
- */
-static struct entry *insert_result(struct pbft_cache *c, const struct pbft_read *read,
-				   const struct pbft_result *res, u64 since,
-				   const struct pbft_tags *tags)
+static struct entry *add_result(struct pbft_cache *c, struct entry **bucket,
+				const struct pbft_read *read, const struct pbft_result *res,
+				u64 since, const struct pbft_tags *tags)
 {
-	struct entry **bucket = result_bucket(c, read);
-	struct entry *e = result_in(c, *bucket, read) ? NULL :
-			  add(c, bucket, read->op_len, res->len);
+	struct entry *e = add(c, bucket, read->op_len, res->len);
 
 	if (!e)
 		return NULL;
@@ -257,30 +258,68 @@ static struct entry *insert_result(struct pbft_cache *c, const struct pbft_read 
 	return e;
 }
 
+/*
+ * Cache @res for @read. Return the new entry, or NULL if it is cached already or memory is short.
+ * A result that is @stamped replaces one that is not, because it stays valid for longer.
+ */
+static struct entry *insert_result(struct pbft_cache *c, const struct pbft_read *read,
+				   const struct pbft_result *res, u64 since,
+				   const struct pbft_tags *tags, bool stamped)
+{
+	struct entry **bucket = result_bucket(c, read);
+	struct entry *old = result_in(c, *bucket, read);
+
+	if (old && (old->stamped || !stamped))
+		return NULL;
+	if (old)
+		drop(c, old);
+	return add_result(c, bucket, read, res, since, tags);
+}
+
 void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
 		       const struct pbft_read_answer *ans, const struct pbft_tags *tags)
 {
 	if (!c || ans->seq != c->seq || !ans->res || !can_insert(read, ans->res, tags->count))
 		return;
 	grant_permit(c, read->client, false);
-	insert_result(c, read, ans->res, ans->since, tags);
+	insert_result(c, read, ans->res, ans->since, tags, false);
+}
+
+static struct entry *current_stamp(struct pbft_cache *c)
+{
+	return c->stamp ? use(c, c->stamp) : NULL;
+}
+
+static bool has_room_for_stamp(const struct pbft_nl_entry *nl)
+{
+	return max(nl->stamp_at[0], nl->stamp_at[1]) + PBFT_STAMP_WORD <= nl->result_len;
 }
 
 static void fill(struct pbft_cache *c, const struct pbft_nl_entry *nl, const u8 *data)
 {
 	const struct pbft_read read = { .client = nl->client, .op = data, .op_len = nl->op_len };
+	const struct pbft_tags tags = { nl->topic, nl->topics };
+	const bool stamped = nl->status & PBFT_ENTRY_STAMPED;
 	const struct pbft_result res = {
-		.status = nl->status, .data = data + nl->op_len, .len = nl->result_len,
+		.status = nl->status & ~PBFT_ENTRY_STAMPED, .data = data + nl->op_len,
+		.len = nl->result_len,
 	};
 	struct entry *e;
 
-	if (nl->since > c->seq || nl->status > PBFT_ST_APP_ERROR ||
-	    !can_insert(&read, &res, nl->topics))
+	if (nl->since > c->seq || tags.count > PBFT_TOPICS_MAX)
+		return;
+	if (nl->status == PBFT_ENTRY_STAMP && res.len == 2 * PBFT_STAMP_WORD && !read.op_len &&
+	    !current_stamp(c))
+		add_result(c, &c->stamp, &read, &res, nl->since, &tags);
+	if (res.status > PBFT_ST_APP_ERROR || !can_insert(&read, &res, tags.count) ||
+	    (stamped && !has_room_for_stamp(nl)))
 		return;
 	grant_permit(c, nl->client, true);
-	e = insert_result(c, &read, &res, nl->since, &(struct pbft_tags){ nl->topic, nl->topics });
+	e = insert_result(c, &read, &res, nl->since, &tags, stamped);
 	if (!e)
 		return;
+	e->stamped = stamped;
+	memcpy(e->stamp_at, nl->stamp_at, sizeof(e->stamp_at));
 	set_unread(c, e, true);
 	list_move_tail(&e->by_use, &c->unread);
 }
@@ -303,11 +342,33 @@ void pbft_cache_fill(struct pbft_cache *c, u64 seq, const struct pbft_entries *e
 
 /* ---- lookup --------------------------------------------------------------- */
 
+/* Copy the current stamp into the result of @e. Return false if there is none. */
+static bool update_stamp(struct pbft_cache *c, struct entry *e)
+{
+	const struct entry *stamp = current_stamp(c);
+	u32 i;
+
+	if (!stamp)
+		return false;
+	for (i = 0; i < ARRAY_SIZE(e->stamp_at); i++) {
+		const u8 *word = stamp->bytes + i * PBFT_STAMP_WORD;
+		u8 *at = e->bytes + e->op_len + e->stamp_at[i];
+
+		if (memcmp(at, word, PBFT_STAMP_WORD))
+			e->digested = false;
+		memcpy(at, word, PBFT_STAMP_WORD);
+	}
+	e->since = max(e->since, stamp->since);
+	return true;
+}
+
 static struct entry *find(struct pbft_cache *c, const void *op, u32 len)
 {
 	const struct pbft_read read = { .op = op, .op_len = len };
+	struct entry *e = len <= PBFT_CACHE_ENTRY_MAX ?
+			  result_in(c, *result_bucket(c, &read), &read) : NULL;
 
-	return len <= PBFT_CACHE_ENTRY_MAX ? result_in(c, *result_bucket(c, &read), &read) : NULL;
+	return e && e->stamped && !update_stamp(c, e) ? NULL : e;
 }
 
 /*

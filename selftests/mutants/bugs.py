@@ -29,8 +29,9 @@ def bugs(*lists):
 
 
 def path_of(source):
-    """A name outside of selftests and userspace is that of a file of the core."""
-    return source if source.startswith(("selftests/", "userspace/")) else "kmod/core/" + source
+    """A name outside of kmod, selftests and userspace is that of a file of the core."""
+    whole = source.startswith(("kmod/", "selftests/", "userspace/"))
+    return source if whole else "kmod/core/" + source
 
 
 def plant(source, hunks):

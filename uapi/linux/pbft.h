@@ -469,10 +469,22 @@ struct pbft_nl_entry {
 	__u16 result_len;
 	__u16 topic[PBFT_TOPICS_MAX];
 	__u8 topics;
-	__u8 status;
-	__u8 reserved[6];
+	__u8 status;		/* of the result, with PBFT_ENTRY_* flags */
+	union {
+		__u8 reserved[6];
+		__u16 stamp_at[2];	/* with PBFT_ENTRY_STAMPED */
+	};
 	__u8 data[];		/* the operation, then the result */
 };
+
+/*
+ * The stamp is two words of 8 bytes that many results contain, such as a store's revision. When it
+ * changes, the cache updates those results instead of dropping them. A module that does not know
+ * these flags ignores the entry.
+ */
+#define PBFT_STAMP_WORD		8
+#define PBFT_ENTRY_STAMP	0x40	/* the entry has no operation, and its result is the stamp */
+#define PBFT_ENTRY_STAMPED	0x80	/* the result has the stamp's words at @stamp_at */
 
 #define PBFT_RING_MIN	(1U << 12)
 #define PBFT_RING_MAX	(1U << 22)

@@ -3,7 +3,8 @@
  * Collects read results that the daemon gives to the kernel module's read cache. There are two
  * kinds of entry. After a write, an entry holds the result that a read of the written key would
  * get, so that even the first read is a cache hit. After a READ that carries several operations,
- * there is an entry for each operation's result.
+ * there is an entry for each operation's result. The service may also offer a result that contains
+ * the stamp, which is then sent along, and again after each batch.
  *
  * An entry for a written key becomes stale when a key with the same hash (invalidation tag) is
  * written later. Every write calls pbft_recent_changed(), which removes such an entry. So it is
@@ -38,6 +39,63 @@ static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
 {
 	memcpy(o->bytes + o->len, e, HEADER);
 	o->len += HEADER + e->op_len + e->result_len;
+}
+
+/* ---- results that contain the stamp --------------------------------------- */
+
+/* An open client's operation may still be rolled back, which would leave a wrong stamp. */
+void pbft_offer_stamp(const struct pbft_op *op, u64 first, u64 second)
+{
+	struct pbft_recent *r = op->st->apply->recent;
+
+	if (!r || op->open_key)
+		return;
+	r->stamp[0] = cpu_to_le64(first);
+	r->stamp[1] = cpu_to_le64(second);
+	r->has_stamp = true;
+}
+
+static void add_stamp(const struct pbft_recent *r, struct pbft_offers *o)
+{
+	const struct pbft_nl_entry e = {
+		.since = r->changed[PBFT_RECENT_ANY], .result_len = sizeof(r->stamp),
+		.topic = { PBFT_RECENT_ANY }, .topics = 1, .status = PBFT_ENTRY_STAMP,
+	};
+
+	if (!r->offering || !r->has_stamp || entry_space(o) < sizeof(r->stamp))
+		return;
+	memcpy(o->bytes + o->len + HEADER, r->stamp, sizeof(r->stamp));
+	add(o, &e);
+}
+
+/* Add the entry @e for the read @op to @o, if it fits. */
+static void add_read(struct pbft_offers *o, const struct pbft_op *op, struct pbft_nl_entry *e)
+{
+	if (op->len + op->result.len > entry_space(o))
+		return;
+	e->client = op->client;
+	e->op_len = op->len;
+	e->result_len = op->result.len;
+	memcpy(o->bytes + o->len + HEADER, op->data, op->len);
+	memcpy(o->bytes + o->len + HEADER + op->len, op->result.out, op->result.len);
+	add(o, e);
+}
+
+void pbft_offer_stamped_read(const struct pbft_op *op, const void *key, u32 klen, u16 first,
+			     u16 second)
+{
+	struct pbft_recent *r = op->st->apply->recent;
+	struct pbft_nl_entry e = {
+		.topics = 1, .status = op->status | PBFT_ENTRY_STAMPED, .stamp_at = { first, second },
+	};
+
+	if (!r->offering)
+		return;
+	e.topic[0] = pbft_key_tag(key, klen);
+	e.since = r->changed[e.topic[0]];
+	if (!r->of_read.len)
+		add_stamp(r, &r->of_read);
+	add_read(&r->of_read, op, &e);
 }
 
 /* ---- cache entries for keys that a batch writes --------------------------- */
@@ -105,8 +163,11 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 
 	if (!r || seq != st->head.seq)
 		return entries;
-	if (r->seq == seq && !r->offers_void && !pbft_store_epoch_end(st))
-		entries = (struct pbft_entries){ r->of_writes.bytes, compact_entries(r) };
+	if (r->seq == seq && !r->offers_void && !pbft_store_epoch_end(st)) {
+		r->of_writes.len = compact_entries(r);
+		add_stamp(r, &r->of_writes);
+		entries = (struct pbft_entries){ r->of_writes.bytes, r->of_writes.len };
+	}
 	r->of_writes.len = 0;
 	r->offers_void = false;
 	return entries;
@@ -130,20 +191,15 @@ static bool may_wait(const struct pbft_op *op)
 void pbft_offer_read(const struct pbft_op *op)
 {
 	struct pbft_recent *r = op->st->apply->recent;
-	struct pbft_offers *o = &r->of_read;
 	struct pbft_nl_entry e = {
-		.since = op->since, .client = op->client, .op_len = op->len,
-		.result_len = op->result.len, .topics = r->read_tags.count, .status = op->status,
+		.since = op->since, .topics = r->read_tags.count, .status = op->status,
 	};
 
 	r->read_tags.count = 0;		/* reset the invalidation tags for the next operation */
-	if (!r->offering || !e.topics || !op->len || op->order || may_wait(op) ||
-	    op->len + op->result.len > entry_space(o))
+	if (!r->offering || !e.topics || !op->len || op->order || may_wait(op))
 		return;
 	memcpy(e.topic, r->read_tag_buf, e.topics * sizeof(*e.topic));
-	memcpy(o->bytes + o->len + HEADER, op->data, op->len);
-	memcpy(o->bytes + o->len + HEADER + op->len, op->result.out, op->result.len);
-	add(o, &e);
+	add_read(&r->of_read, op, &e);
 }
 
 struct pbft_entries pbft_offered_read(const struct pbft_store *st)

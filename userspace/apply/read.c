@@ -23,7 +23,7 @@
  * Hash a key to its invalidation tag with FNV-1a. A deliberate collision does no harm beyond making
  * clients repeat the affected reads as ordered operations.
  */
-static u16 key_tag(const u8 *key, u32 len)
+u16 pbft_key_tag(const u8 *key, u32 len)
 {
 	u32 h = 2166136261u, i;
 
@@ -40,6 +40,7 @@ static void begin(struct pbft_recent *r, u64 seq)
 	r->seq = seq;
 	r->all_changed = true;
 	r->of_writes.len = 0;
+	r->has_stamp = false;
 	for (i = 0; i <= ANY; i++)
 		r->changed[i] = seq;
 }
@@ -76,7 +77,8 @@ void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen)
 	if (!r)
 		return;
 	mark_written(r, ANY, st->head.seq + 1);
-	r->last_tag = key_tag(key, klen);
+	r->has_stamp = false;
+	r->last_tag = pbft_key_tag(key, klen);
 	r->offer_of[r->last_tag] = 0;
 	mark_written(r, r->last_tag, st->head.seq + 1);
 }
@@ -130,7 +132,7 @@ static u64 mark_read(struct pbft_recent *r, u16 tag)
 
 u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen)
 {
-	return mark_read(st->apply->recent, key_tag(key, klen));
+	return mark_read(st->apply->recent, pbft_key_tag(key, klen));
 }
 
 void pbft_recent_uncached(struct pbft_store *st)

@@ -48,7 +48,11 @@ struct pbft_recent {
 	 */
 	u16 offer_of[PBFT_RECENT_ANY];
 	struct pbft_offers of_writes, of_read;
+	bool has_stamp;		/* no key has changed since the service set @stamp */
+	__le64 stamp[2];
 };
+
+u16 pbft_key_tag(const u8 *key, u32 len);
 
 /* Create st->apply->recent if it does not exist. Return 0 or -ENOMEM. */
 int pbft_recent_start(struct pbft_store *st);
@@ -88,13 +92,25 @@ void pbft_offer_write_end(const struct pbft_op *op, const struct pbft_kv_writer 
 void pbft_offer_read(const struct pbft_op *op);
 
 /*
+ * Set the stamp (PBFT_ENTRY_STAMP), two numbers that any write may change. It holds until the next
+ * write, so call this after the last one of @op, or in a read.
+ */
+void pbft_offer_stamp(const struct pbft_op *op, u64 first, u64 second);
+/*
+ * Offer the finished result of the read @op. It depends only on @key and on the stamp, whose words
+ * it has at the offsets @first and @second.
+ */
+void pbft_offer_stamped_read(const struct pbft_op *op, const void *key, u32 klen, u16 first,
+			     u16 second);
+
+/*
  * Return the read cache entries for the keys written since the last call. Return none unless @seq
  * is the last executed batch. The entries are valid until the next batch.
  */
 struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq);
 /*
- * Return the read cache entries for the separate operations of the last READ, if it carried
- * several. The entries are valid until the next READ.
+ * Return the read cache entries that the last READ has offered, for each of its operations.
+ * The entries are valid until the next READ.
  */
 struct pbft_entries pbft_offered_read(const struct pbft_store *st);
 

@@ -691,7 +691,7 @@ attribute-sets:
         type: binary
         doc: >-
           Results for the cache, each a struct pbft_nl_entry, which reads would get in the state
-          after seq. The module ignores a truncated entry.
+          after seq. The module ignores a truncated entry, and one with an unknown flag in its status.
         checks:
           max-len: 49152
       -

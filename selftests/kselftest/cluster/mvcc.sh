@@ -34,6 +34,15 @@ has_polled()
 	[ "$(counter 1 reads)" -ge "$1" ]
 }
 
+# Succeed if the cache answers a range of the key a, with the revision that the daemon would give.
+range_is_cached()
+{
+	kv put other 1 && wait_until agree head 1 3 || return
+	had=$(counter 1 reads_cached)
+	kv --json range a >"$T/cached" && [ "$(counter 1 reads_cached)" -gt "$had" ] &&
+		kv --json range a b | cmp - "$T/cached"
+}
+
 make_net 4
 make_conf 4 ReadOnly=yes CheckpointInterval=8 Window=32
 start_cluster k k u k
@@ -62,3 +71,8 @@ check "the long lease is revoked" kv lease revoke "$lease"
 check "the watch sees the deletion of the revoked lease's key" \
 	wait_until watched '^6.delete.leased$'
 check_is "the watch has missed no revision" "$(cut -f 1 "$T/watch.log" | xargs)" "2 3 4 5 6"
+
+kv range a >/dev/null
+check "a range of one key stays cached when another key is written" wait_until range_is_cached
+start_bench ranges 102-103 -n 300 --read-percent 85 --mvcc
+history_suite ranges

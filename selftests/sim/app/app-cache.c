@@ -2,7 +2,8 @@
 /*
  * The module's read cache (kmod/shared/read_cache.c) between a replica and its daemon. A register's
  * number serves as its invalidation tag. Like pbftd, the daemon fills the cache with the values
- * that it has just written.
+ * that it has just written. The value of register 0 is the stamp, so the entry for that register
+ * itself never becomes stale.
  */
 #include "../members/members.h"
 
@@ -29,13 +30,29 @@ static void offer(struct sim_node *node, u32 client, u8 key, u64 mask)
 	const struct kv_result result = { .value = cpu_to_le64(s->values[key] & mask) };
 	const struct pbft_nl_entry e = {
 		.since = s->changed[key], .client = client, .op_len = sizeof(op),
-		.result_len = sizeof(result), .topic = { key }, .topics = 1,
+		.result_len = sizeof(result), .topic = { key }, .topics = key || ~mask,
+		.status = key || ~mask ? 0 : PBFT_ENTRY_STAMPED,
 	};
 	u8 bytes[sizeof(e) + sizeof(op) + sizeof(result)];
 
 	memcpy(bytes, &e, sizeof(e));
 	memcpy(bytes + sizeof(e), &op, sizeof(op));
 	memcpy(bytes + sizeof(e) + sizeof(op), &result, sizeof(result));
+	pbft_cache_fill(node->app.cache, s->head.seq,
+			&(struct pbft_entries){ bytes, sizeof(bytes) });
+}
+
+static void offer_stamp(struct sim_node *node)
+{
+	const struct kv_state *s = &node->app.state;
+	const __le64 stamp[2] = { cpu_to_le64(s->values[0]), cpu_to_le64(s->values[0]) };
+	const struct pbft_nl_entry e = {
+		.since = s->changed[0], .result_len = sizeof(stamp), .topics = 1,
+		.status = PBFT_ENTRY_STAMP,
+	};
+	u8 bytes[sizeof(e) + sizeof(stamp)];
+
+	memcpy(mempcpy(bytes, &e, sizeof(e)), stamp, sizeof(stamp));
 	pbft_cache_fill(node->app.cache, s->head.seq,
 			&(struct pbft_entries){ bytes, sizeof(bytes) });
 }
@@ -60,6 +77,9 @@ void app_cache_executed(struct sim_node *node, const struct pbft_batch *batch)
 	pbft_cache_advance(node->app.cache, s->head.seq, members_end(node) ? NULL : &changed);
 	if (members_end(node) || !pbft_batch_count(batch))
 		return;
+	/* Leave the stamp out now and then, as pbftd does when it is ahead of its answers. */
+	if (s->head.seq % 4)
+		offer_stamp(node);
 	pbft_batch_req(batch, 0, &req);
 	for (i = 0; i < changed.count; i++) {
 		offer(node, req.client, keys[i], U64_MAX);

@@ -9,6 +9,7 @@
 #include "pbftd/app/app.h"
 #include "apply/service.h"
 #include "core/base/packed.h"
+#include "lib/ops/mvcc.h"
 #include "../tap.h"
 
 static const u8 secret[PBFT_SIPHASH_KEY_LEN] = "a secret";
@@ -157,10 +158,54 @@ static void test_entries(void)
 	ok(has(100, 1) && !has(100, 10), "a stream of entries evicts no result that was read");
 }
 
+/* Offer an entry whose operation is @op, or none if that is 0, and whose result is @text. */
+static void offer_text(u64 seq, u32 op, const char *text, u8 flags, u16 second_at)
+{
+	const struct pbft_nl_entry e = {
+		.since = seq, .client = 100, .op_len = op ? sizeof(op) : 0, .result_len = strlen(text),
+		.topic = { op }, .topics = 1, .status = flags, .stamp_at = { 1, second_at },
+	};
+	u8 bytes[128], *end = mempcpy(bytes, &e, sizeof(e));
+
+	end = mempcpy(mempcpy(end, &op, e.op_len), text, e.result_len);
+	pbft_cache_fill(cache, seq, &(struct pbft_entries){ bytes, end - bytes });
+}
+
+static bool answers(u32 op, const char *text, u64 since)
+{
+	const struct pbft_read read = { .client = 100, .op = &op, .op_len = sizeof(op) };
+	struct pbft_read_answer ans;
+	struct pbft_digest d;
+
+	pbft_result_digest(&d, PBFT_ST_OK, text, strlen(text));
+	return pbft_cache_find(cache, &read, &ans) && ans.since == since &&
+	       !memcmp(ans.res->data, text, ans.res->len) && pbft_digest_eq(&d, ans.digest);
+}
+
+static void test_stamp(void)
+{
+	new_cache();
+	keep(100, 1, 0, 0, 10);
+	offer_text(0, 1, "<aaaaaaaa-bbbbbbbb", PBFT_ENTRY_STAMPED, 10);
+	offer_text(0, 2, "<aaaaaaaa-bbbbbbbb", PBFT_ENTRY_STAMPED, 11);
+	offer_text(0, 0, "too short", PBFT_ENTRY_STAMP, 0);
+	ok(!has(100, 1), "a stamped result replaces a plain one, and is not used without a stamp");
+	offer_text(0, 0, "aaaaaaaabbbbbbbb", PBFT_ENTRY_STAMP, 0);
+	ok(answers(1, "<aaaaaaaa-bbbbbbbb", 0), "it is used with one");
+	ok(!has(100, 2), "a result that is too short for the stamp is ignored");
+	pbft_cache_advance(cache, 1, &(struct pbft_tags){ &(u16){ 0 }, 1 });
+	ok(!has(100, 1), "a batch invalidates the stamp by its tag");
+	offer_text(1, 0, "ccccccccdddddddd", PBFT_ENTRY_STAMP, 0);
+	ok(answers(1, "<cccccccc-dddddddd", 1), "a new stamp changes the result, its digest and its age");
+	pbft_cache_advance(cache, 2, &(struct pbft_tags){ &(u16){ 1 }, 1 });
+	ok(!has(100, 1), "a batch invalidates a stamped result by its own tag");
+}
+
 /* ---- the cache, filled and invalidated by pbftd's application ---------------------- */
 
 #define KEYS		12
-#define N_READS		(KEYS + 2)	/* one get for each key, and two reads of all keys */
+/* One get for each key, two reads of all keys, and for mvcc a RANGE of each key. */
+#define N_READS		(2 * KEYS + 2)
 /* Maximum number of batches that are executed but not yet reported to the cache. */
 #define AHEAD		4
 
@@ -182,14 +227,33 @@ static struct pbft_store *st;
 static struct expected due[AHEAD], last;
 static u32 executed, answered, hits, packed_hits, false_hits;
 
+static bool is_mvcc(void)
+{
+	return !strcmp(pbft_store_service_name(st), "mvcc");
+}
+
+/* Encode a RANGE of @key. One in four is of all keys from there on, and one of the first revision. */
+static u32 encode_range(u8 *out, char key)
+{
+	struct pbft_kv_writer w = { out, PBFT_OP_MAX, 0 };
+
+	mvcc_put_bytes(&w, (u8 []){ MVCC_MAGIC, MVCC_OP_REQUESTS, PBFT_MVCC_RANGE, 0 }, 4);
+	mvcc_put_range(&w, (struct pbft_slice){ &key, 1 }, (struct pbft_slice){ "z", key % 4 == 1 });
+	mvcc_put(&w, key % 4 == 2, 8);
+	mvcc_put(&w, 0, 4);
+	return w.len;
+}
+
 static struct pbft_read make_read(u32 i)
 {
 	static struct test_op op;
-	const char key = 'a' + i;
+	const char key = 'a' + i % (KEYS + 2);
 
-	if (i < KEYS) {
+	if (i >= KEYS + 2 && is_mvcc()) {
+		op.len = encode_range(op.b, key);
+	} else if (i < KEYS || i >= KEYS + 2) {
 		op.len = pbft_kv_get(op.b, PBFT_OP_MAX, &key, 1);
-	} else if (i == KEYS || pbft_store_is_kv(st)) {
+	} else if (i == KEYS || pbft_store_is_kv(st) || is_mvcc()) {
 		op.len = pbft_kv_list(op.b, PBFT_OP_MAX, "", 0, NULL, 0, KEYS);
 	} else {
 		test_op_begin(&op, 0, NULL, 0);
@@ -381,6 +445,21 @@ static void test_first_read(void)
 	   "a new client's first read of the key that it has written is a hit");
 }
 
+static void test_range(void)
+{
+	struct pbft_read read;
+
+	batch(false, 0);
+	pbft_app_flush(app);
+	read = make_read(KEYS + 4);
+	pbft_app_read(app, &read);
+	put_many('z', 2);
+	pbft_app_flush(app);
+	read.op = make_read(KEYS + 4).op;
+	ok(pbft_cache_find(cache, &read, &(struct pbft_read_answer){ 0 }),
+	   "a RANGE of one key is a hit after other keys were written");
+}
+
 static void test_many_writes(void)
 {
 	/* Execute one batch first, because the first batch after an undo reports no tags. */
@@ -421,7 +500,10 @@ static void test_service(const char *name)
 	diag("%u answers, %u false", hits, false_hits);
 	if (pbft_store_is_kv(st))
 		test_first_read();
-	test_many_writes();
+	if (is_mvcc())
+		test_range();
+	else
+		test_many_writes();
 	pbft_app_destroy(app);
 	pbft_store_close(st);
 }
@@ -436,7 +518,9 @@ int main(void)
 	test_rules();
 	test_room();
 	test_entries();
+	test_stamp();
 	test_service("kv");
+	test_service("mvcc");
 	test_service("redis");
 	pbft_cache_free(cache);
 	return done_testing();

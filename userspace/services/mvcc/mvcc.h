@@ -125,6 +125,8 @@ int mvcc_damaged(struct mvcc *m);
  */
 int mvcc_begin(struct mvcc *m, struct pbft_op *op);
 int mvcc_end(struct mvcc *m);
+/* Give the module's read cache the current position in the history, and the current revision. */
+void mvcc_offer_stamp(const struct mvcc *m);
 /* Has the current batch used up its work budget, so that only small requests may still run? */
 bool mvcc_batch_is_full(const struct mvcc *m);
 /* Reset the work counter and set the work limit for a new request. */

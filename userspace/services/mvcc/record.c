@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Access to the records of the service mvcc, and the limits on the work and space of a request. */
+#include "apply/recent.h"
 #include "mvcc.h"
 #include "store/origin.h"
 
@@ -163,10 +164,16 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 int mvcc_end(struct mvcc *m)
 {
 	struct mvcc_key k;
+	const int err = !m->meta_changed ? 0 :
+			mvcc_store_numbers(m, mvcc_key(&k, MVCC_META), (u64 *)&m->meta, META_NUMBERS);
 
-	if (!m->meta_changed)
-		return 0;
-	return mvcc_store_numbers(m, mvcc_key(&k, MVCC_META), (u64 *)&m->meta, META_NUMBERS);
+	mvcc_offer_stamp(m);
+	return err;
+}
+
+void mvcc_offer_stamp(const struct mvcc *m)
+{
+	pbft_offer_stamp(m->op, m->revision + 1, m->revision);
 }
 
 bool mvcc_batch_is_full(const struct mvcc *m)
