@@ -22,13 +22,20 @@ bench-insn: $(B)/bin/bench-insn
 	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/insn.py $(if $(UPDATE),--update)
 
 .PHONY: bench-module
-## bench-module: build pbft_floor.ko, which measures the bare cost of datagrams and MACs
+## bench-module: build the modules that the benchmarks measure with
 bench-module: modules
 	@mkdir -p $(B)/kmod/$(KVER)/floor
 	cp -asuf $(CURDIR)/$(bench)/floor/. $(B)/kmod/$(KVER)/floor/
 	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER)/floor $(KFLAGS) modules
 
 bench-progs := pbftctl pbftd pbft-kv pbft-bench bench-norep bench-spin bench-mac bench-insn
+
+.PHONY: bench-machines
+## bench-machines: count each machine's instructions in the cluster of init; ARGS goes to machines.py
+bench-machines:
+	scripts/deps.sh build vm bench
+	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,$(bench-progs)) bench-module
+	B=$(B) $(bench)/machines.py $(ARGS)
 
 .PHONY: bench-targets
 ## bench-targets: measure the manual's figures (20 minutes)

@@ -32,6 +32,7 @@ NOREP_PORT=9000
 N=4
 NEXT_PORT=7000
 SET=
+DAEMON_OPTIONS=
 MAC=siphash128
 ENCRYPTED=	# the names of the clusters that use HMAC-SHA256 and encryption, like pbftctl init
 BENCH_TIME="--seconds 1 --warmup 0.3"
@@ -204,7 +205,7 @@ cluster()
 	*) security=Mac=$MAC ;;
 	esac
 	make_conf $N $security Heartbeat=600s StatusInterval=2s Timeout=30s $SET
-	PBFTD_OPTIONS=
+	PBFTD_OPTIONS=$DAEMON_OPTIONS
 	case $1 in
 	[LV]) PBFTD_OPTIONS=--tentative ;;
 	J) PBFTD_OPTIONS=--no-ring ;;
@@ -620,6 +621,7 @@ for part in $plan; do
 	busy) compute ;;
 	store) rounds "$ROUNDS" store ;;
 	flushes) flushes ;;
+	machines) . "$(dirname "$0")/machines.sh" ;;
 	profile) profile "$CLUSTERS" "$THROUGHPUT_CLIENTS" ;;
 	transfer)
 		eval "DAEMON3=\$DAEMON_OF_3"

@@ -5,7 +5,7 @@ Both kinds run in one VM, with the key-value store and journals, and are measure
 """
 from typing import Any
 
-from . import store, vm
+from . import store
 from .report import heading, pm, publish, table
 
 Row = dict[str, Any]
@@ -17,7 +17,7 @@ THROUGHPUT = 1.5
 # In these rows the module must not be behind.
 OTHERS = [("logged", 1), ("logged", 8), ("logged", 64), ("mix", 8), ("first", 1), ("first", 64),
           ("cold", 1), ("cold", 64)]
-DEMO = [("put", 1), ("logged", 1), ("first", 1), ("get", 1)]
+DEMO = [("put", 1), ("logged", 1), ("get", 1), ("cold", 1)]
 
 
 def verdict(met: bool) -> str:
@@ -65,17 +65,14 @@ def measure(header: dict[str, Any]) -> None:
 
 
 def demo(short: bool) -> list[str]:
-    """Return a table for this machine. Under emulation, a clock would measure the emulator."""
-    wanted = DEMO[::2] if short else DEMO
-    if vm.accelerator() == "KVM":
-        rows = store.by_clock(False, [*wanted, ("put", 8), ("get", 8)], "the demo")
-        how = "by the clock, under KVM"
-    else:
-        rows = store.by_instructions(False, wanted, "the demo", scale=0.1 if short else 0.4)
-        how = "in instructions of all four replicas and the client, because KVM is not available"
-    lines = [f"kernel over userspace replicas, {how}",
+    """Return the table with which the demo ends under KVM."""
+    rows = store.by_clock(False, [*(DEMO[::2] if short else DEMO), ("put", 8), ("get", 8)],
+                          "the demo", DAEMON_OPTIONS="--service mvcc")
+    lines = ["kernel over userspace replicas, by the clock, under KVM",
              f"{'operation':<24} {'clients':>7} {'median latency':>15} {'throughput':>11}"]
     lines += [f"{store.NAMES[row['work']].replace('`', ''):<24} {row['clients']:>7} "
               f"{row['latency']['median']:>14.2f}x {row['throughput']['median']:>10.2f}x"
               for row in rows]
-    return [*lines, "(below 1 is better for latency, above 1 for throughput)"]
+    return [*lines, "(below 1 is better for latency, above 1 for throughput)",
+            "Here all replicas share one processor, and network and disk take no time; real ones",
+            "cost both kinds the same, and bring the ratios closer to 1."]

@@ -26,7 +26,7 @@ def row_of(guest, work, clients):
             "operations": sum(r["operations"] for r in both[0])}
 
 
-def rows_of(title, busy, rows, settings, scale=1.0, **machine):
+def rows_of(title, busy, rows, settings, **machine):
     rows = rows[::3] if QUICK else rows
     # Only gets need the keys to be stored beforehand.
     filled = "filled " if any(work in ("get", "mix") for work, _ in rows) else ""
@@ -35,20 +35,20 @@ def rows_of(title, busy, rows, settings, scale=1.0, **machine):
                       "CLUSTERS": f"{KERNEL} {USER}", "ENCRYPTED": f"{KERNEL} {USER}",
                       "SET": "ReadOnly=yes StateFormat=2", **settings,
                       "CLIENTS": f"100-{99 + max(clients for _, clients in rows)}",
-                      "ROWS": " ".join(f"{w}:{c}:{round(scale * OPERATIONS[c])}" for w, c in rows)},
+                      "ROWS": " ".join(f"{w}:{c}:{OPERATIONS[c]}" for w, c in rows)},
                   **machine)
     return [row_of(guest, *row) for row in rows]
 
 
-def by_clock(busy, rows, title="by the wall clock"):
+def by_clock(busy, rows, title="by the wall clock", **settings):
     return rows_of(title, busy, rows,
-                   {"PIN": 1, "ROUNDS": 1 if QUICK else 3, "WARMUP": 0.3}, smp=2)
+                   {"PIN": 1, "ROUNDS": 1 if QUICK else 3, "WARMUP": 0.3, **settings}, smp=2)
 
 
-def by_instructions(busy, rows=ROWS, title="by instructions", scale=1.0):
+def by_instructions(busy, rows=ROWS, title="by instructions"):
     """One processor has two requests at a time only if the network takes time."""
     return rows_of(title, busy, rows,
-                   {"ROUNDS": 1, "WARMUP": 0.05, "DELAY_OF_MANY": "1ms"}, scale, icount=True)
+                   {"ROUNDS": 1, "WARMUP": 0.05, "DELAY_OF_MANY": "1ms"}, icount=True)
 
 
 def summary(tables):

@@ -52,6 +52,9 @@ class Guest:
         args = [VM, "run", "--mem", "3072", "--smp", str(smp), "--timeout", str(limit),
                 "--file", "/bin/dd:/bench/dd"]      # that of busybox cannot flush each block
         args += ["--file", f"{floor_module()}:/bench/pbft_floor.ko"] if "floors" in plan else []
+        if plan == "machines":
+            args += ["--file", floor_module().replace("pbft_floor", "pbft_meter") +
+                     ":/bench/pbft_meter.ko"]
         args += ["--icount"] if icount else []
         args += [word for path in files for word in ("--file", f"{path}:{path}")]
         args += ["--disk", "4096" if disk else "0", "--"]

@@ -1,0 +1,60 @@
+# shellcheck shell=sh disable=SC2154,SC2086,SC2034 # the variables are those of guest.sh
+# SPDX-License-Identifier: GPL-2.0
+# The part "machines" of guest.sh, which machines.py runs. It puts the one cluster in $CLUSTERS
+# under each load of $ROWS, and prints what floor/pbft_meter.c has measured. A row is
+# NAME:CLIENTS:OPERATIONS:OPTIONS, with commas between the options of pbft-bench.
+
+METER=/proc/pbft_meter
+
+tell_meter() { in_ns "$1" sh -c "echo machine $2 >$METER"; }
+
+# Delay each datagram once, in the bridge's namespace, so that no machine pays for the delay.
+delay_towards() { in_ns b tc qdisc add dev "v$1" root netem delay 1ms limit 100000; }
+
+add_replica() { tell_meter "$1" "$1" && delay_towards "$1"; }
+has_voted() { grep -q 'cluster version is now' "$T/pbftd-$NAME-$1.log"; }
+await_vote() { wait_until has_voted "$1"; }
+
+bench()
+{
+	last=$((99 + $1)) count=$2
+	shift 2
+	ip netns exec "${NS}c" pbft-bench -c "$CONF" --keys "$KEYS" --clients "100-$last" \
+		-t "$DEADLINE" -n "$count" --warmup 0 "$@" >"$T/check" 2>&1 && return
+	diag "$(cat "$T/check")"
+	bail "pbft-bench $*"
+}
+
+# The number of READs that a kernel backup has answered, and how many of them from its cache.
+read_counts()
+{
+	case $NAME in
+	j*) echo "$(counter 1 reads) $(counter 1 reads_cached)" ;;
+	*) echo 0 0 ;;
+	esac
+}
+
+# measure NAME CLIENTS OPERATIONS OPTION...: leave out the clients' first and last operations
+measure()
+{
+	row=$1 clients=$2 operations=$3
+	shift 3
+	margin=$((8 + 4 * clients)) before=$(read_counts)
+	echo "run $margin $operations $((N - (N - 1) / 3))" >$METER
+	bench "$clients" $((margin + operations + clients)) "$@"
+	say "machines $row $clients $before $(read_counts) $(cat $METER)"
+}
+
+insmod /bench/pbft_meter.ko || bail "pbft_meter.ko cannot be loaded"
+each await_vote
+bench 1 1000 -w put --sequential --depth 64
+each add_replica
+tell_meter c 16
+delay_towards c
+# Pass the checkpoint that commits those keys. Also, a new kernel cluster flushes more often until
+# its replicas have exchanged a STATUS.
+bench 1 128 -w put --key-space 1 && sleep 3
+for row in $ROWS; do
+	# shellcheck disable=SC2046 # no field has a space
+	measure $(echo "$row" | tr ':,' '  ')
+done
