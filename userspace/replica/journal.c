@@ -8,8 +8,12 @@
 #include <sys/random.h>
 #include "replica_priv.h"
 
-/* The event loop itself waits for a disk that syncs faster, because two wake-ups take as long. */
-#define QUICK_SYNC	50000
+/*
+ * Leaving a sync to the thread delays it by two wake-ups. So the event loop itself waits for a disk
+ * that is faster than QUICK_SYNC, and for one faster than SLOW_SYNC unless clients have been reading.
+ */
+#define QUICK_SYNC	(NSEC_PER_MSEC / 20)
+#define SLOW_SYNC	(2 * NSEC_PER_MSEC)
 
 void rep_disk_unbind(struct pbft_replica *r)
 {
@@ -38,13 +42,14 @@ static void end_flush(struct pbft_replica *r, int err)
 static void begin_flush(struct pbft_replica *r, bool wait)
 {
 	struct rep_disk *d = &r->disk;
+	const bool has_readers = r->now - d->read_at < NSEC_PER_SEC;
 	int err;
 
 	rep_flush(r);	/* first send the datagrams that need not wait for the disk */
 	err = pbft_durable_flush_begin(&d->durable);
 	if (!d->durable.async)
 		pbft_monitor_flush_begin(r->monitor, now_ns());
-	if (err || wait || !d->worker || d->sync_time < QUICK_SYNC) {
+	if (err || wait || !d->worker || d->sync_time < (has_readers ? QUICK_SYNC : SLOW_SYNC)) {
 		end_flush(r, err ?: timed_sync(d));
 		return;
 	}

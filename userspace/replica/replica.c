@@ -27,6 +27,8 @@ static void handle_read(struct pbft_replica *r, const struct pbft_out *out)
 	struct pbft_read read;
 
 	pbft_out_read(out, &read);
+	if (!read.owed)
+		r->disk.read_at = r->now;
 	if (r->ops->read)
 		r->ops->read(r->arg, &read);
 }
@@ -443,7 +445,9 @@ static int receive_burst(struct pbft_replica *r)
 	} while (more && total < ROUND_MAX);
 	if (!rep_disk_ready(r))
 		rep_disk_commit(r);
-	pbft_burst_end(r->core, r->now);
+	/* Let the requests that arrive during a flush share a batch, which saves flushes. */
+	if (!rep_disk_is_busy(r))
+		pbft_burst_end(r->core, r->now);
 	rep_drain(r);
 	tick(r);
 	finish(r);

@@ -71,6 +71,7 @@ struct rep_disk {
 	struct pbft_worker *worker;	/* syncs the journal; NULL: the event loop always does */
 	bool syncing;		/* until it is collected, @worker owns durable.journal */
 	u64 sync_time;		/* how long recent syncs took; set by whoever syncs */
+	u64 read_at;		/* when the application was last given a client's READ */
 	/* The journal's statistics when @worker began, because it may change them. */
 	struct pbft_replica_journal before;
 };
@@ -209,6 +210,11 @@ void rep_disk_unbind(struct pbft_replica *r);
 static inline bool rep_disk_ready(const struct pbft_replica *r)
 {
 	return !r->disk.mode || pbft_durable_ready(&r->disk.durable);
+}
+
+static inline bool rep_disk_is_busy(const struct pbft_replica *r)
+{
+	return r->disk.syncing && !pbft_worker_has_finished(r->disk.worker);
 }
 
 /*
