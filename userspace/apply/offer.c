@@ -93,8 +93,7 @@ void pbft_offer_stamped_read(const struct pbft_op *op, const void *key, u32 klen
 		return;
 	e.topic[0] = pbft_key_tag(key, klen);
 	e.since = r->changed[e.topic[0]];
-	if (!r->of_read.len)
-		add_stamp(r, &r->of_read);
+	add_stamp(r, &r->of_read);
 	add_read(&r->of_read, op, &e);
 }
 

@@ -32,12 +32,15 @@ u16 pbft_key_tag(const u8 *key, u32 len)
 	return (h ^ h >> 16) % ANY;
 }
 
-/* Treat every key as changed in batch @seq, because the state is new or was replaced. */
-static void begin(struct pbft_recent *r, u64 seq)
+/* Treat every key as changed in the last batch, because the state is new or was replaced. */
+static void begin(struct pbft_store *st)
 {
+	struct pbft_recent *r = st->apply->recent;
+	const u64 seq = st->head.seq;
 	u32 i;
 
 	r->seq = seq;
+	r->installs = st->installs;
 	r->all_changed = true;
 	r->of_writes.len = 0;
 	r->has_stamp = false;
@@ -52,7 +55,7 @@ int pbft_recent_start(struct pbft_store *st)
 	st->apply->recent = calloc(1, sizeof(*st->apply->recent));
 	if (!st->apply->recent)
 		return pbft_store_no_memory(st, "reads");
-	begin(st->apply->recent, st->head.seq);
+	begin(st);
 	return 0;
 }
 
@@ -110,8 +113,8 @@ void pbft_recent_batch(struct pbft_store *st)
 {
 	struct pbft_recent *r = st->apply->recent;
 
-	if (r && st->head.seq != r->seq + 1)
-		begin(r, st->head.seq);
+	if (r && (st->head.seq != r->seq + 1 || st->installs != r->installs))
+		begin(st);
 	else if (r)
 		r->seq = st->head.seq;
 }
@@ -153,8 +156,8 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 
 	if (ret)
 		return ret;
-	if (r->seq != st->head.seq)
-		begin(r, st->head.seq);
+	if (r->seq != st->head.seq || st->installs != r->installs)
+		begin(st);
 	r->read_tags = (struct pbft_tags){ .tag = r->read_tag_buf };
 	r->of_read.len = 0;
 	st->apply->read_result.count = 0;

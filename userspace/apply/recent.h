@@ -22,6 +22,7 @@ struct pbft_offers {
 
 struct pbft_recent {
 	u64 seq;		/* @changed is up to date as of this batch */
+	u64 installs;		/* st->installs then, because a fetched state may have the same @seq */
 	u64 changed[PBFT_RECENT_ANY + 1];
 	struct pbft_tags read_tags;	/* invalidation tags that the last read depends on */
 	u16 read_tag_buf[PBFT_TOPICS_MAX];

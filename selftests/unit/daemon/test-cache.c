@@ -460,6 +460,19 @@ static void test_range(void)
 	   "a RANGE of one key is a hit after other keys were written");
 }
 
+static void test_installed(void)
+{
+	const struct pbft_read read = make_read(0);
+	struct pbft_result res;
+	u64 before, after;
+
+	pbft_store_read(st, &read, &res, &before);
+	st->installs++;
+	pbft_store_read(st, &read, &res, &after);
+	ok(before < st->head.seq && after == st->head.seq && !pbft_recent_changes(st),
+	   "a state that is installed at the same batch counts as a change of every key");
+}
+
 static void test_many_writes(void)
 {
 	/* Execute one batch first, because the first batch after an undo reports no tags. */
@@ -500,10 +513,12 @@ static void test_service(const char *name)
 	diag("%u answers, %u false", hits, false_hits);
 	if (pbft_store_is_kv(st))
 		test_first_read();
-	if (is_mvcc())
+	if (is_mvcc()) {
 		test_range();
-	else
+		test_installed();
+	} else {
 		test_many_writes();
+	}
 	pbft_app_destroy(app);
 	pbft_store_close(st);
 }
