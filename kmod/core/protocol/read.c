@@ -194,6 +194,8 @@ static void release_reply(struct pbft_core *c, struct pbft_pending_read *r)
 {
 	if (r->floor > c->read_floor)
 		pbft_send_client(c, r->client, pbft_buf_get(r->held));
+	else
+		refuse(c, pbft_client_find(c, r->client), r->session, r->t);
 	r->since = 0;
 }
 

@@ -302,8 +302,8 @@ static void test_reads(bool kept)
 		peers_committed(&p, 2, 2, &d);
 		peers_committed(&p, 3, 2, &d);
 		peers_batch(&p, PBFT_BATCH, 2, 0, &other, true);
-		ok(!execute(2) && executed() == 2 && !p.sent[PBFT_READ_REPLY],
-		   "neither is sent if another batch commits");
+		ok(!execute(2) && executed() == 2 && p.sent[PBFT_READ_REPLY] == 2 &&
+		   p.reply.status == PBFT_ST_ORDER, "both must be ordered if another batch commits");
 	}
 	ok(read_is_answered(3, 2) && read_reply_is(3, 2, 0), "the READ's slot is free afterwards");
 	peers_stop(&p);

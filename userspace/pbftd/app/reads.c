@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Executes read-only operations on the committed state. A read that has nothing to return yet may
- * wait, and is executed again when a change of the state wakes it.
+ * Executes read-only operations on the state, which may include a tentative batch. A read that has
+ * nothing to return yet may wait, and is executed again when a change of the state wakes it.
  */
 #include <stdlib.h>
 
