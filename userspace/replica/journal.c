@@ -9,11 +9,12 @@
 #include "replica_priv.h"
 
 /*
- * Leaving a sync to the thread delays it by two wake-ups. So the event loop itself waits for a disk
- * that is faster than QUICK_SYNC, and for one faster than SLOW_SYNC unless clients have been reading.
+ * Leaving a sync to the thread delays it by two wake-ups, and fewer requests then share it. So the
+ * event loop itself waits for a disk that is faster than QUICK_SYNC, and for one faster than
+ * SLOW_SYNC unless clients have been reading.
  */
 #define QUICK_SYNC	(NSEC_PER_MSEC / 20)
-#define SLOW_SYNC	(2 * NSEC_PER_MSEC)
+#define SLOW_SYNC	(20 * NSEC_PER_MSEC)
 
 void rep_disk_unbind(struct pbft_replica *r)
 {

@@ -3,7 +3,7 @@
  * For LD_PRELOAD: a machine that lacks what the test machine has. libcrypto does not find the
  * algorithm $LACKS_ALGORITHM. Socket buffers are capped at $SOCKET_BUFFER_MAX bytes, as by
  * net.core.rmem_max and wmem_max, which a network namespace cannot set. Each fdatasync() takes
- * 10 ms longer if $SLOW_DISK is set, and hangs while the file of that name exists.
+ * 40 ms longer if $SLOW_DISK is set, and hangs while the file of that name exists.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -59,7 +59,7 @@ int fdatasync(int fd)
 {
 	const char *hangs = getenv("SLOW_DISK");
 
-	while (hangs && !usleep(10000) && !access(hangs, F_OK))
+	while (hangs && !usleep(40000) && !access(hangs, F_OK))
 		;
 	return REAL(fdatasync)(fd);
 }
