@@ -103,8 +103,8 @@ def table(head: list[str], rows: list[list[str]]) -> list[str]:
 def page(loads: list[Load], kernel: dict[str, Result], user: dict[str, Result]) -> list[str]:
     """Return two tables in Markdown. Each cell has the module's figure, and then userspace's."""
     def cells(load: Load, *fields: str, digits: int = 0) -> list[str]:
-        return [", ".join(f"{getattr(kind[load.name], field):.{digits}f}" for kind in (kernel, user))
-                for field in fields]
+        both = kernel[load.name], user[load.name]
+        return [", ".join(f"{getattr(x, field):.{digits}f}" for x in both) for field in fields]
 
     def misses(load: Load) -> str:
         share = kernel[load.name].misses

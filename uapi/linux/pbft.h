@@ -483,7 +483,7 @@ struct pbft_nl_entry {
  * these flags ignores the entry.
  */
 #define PBFT_STAMP_WORD		8
-#define PBFT_ENTRY_STAMP	0x40	/* the entry has no operation, and its result is the stamp */
+#define PBFT_ENTRY_STAMP	0x40	/* there is no operation, and the result is the stamp */
 #define PBFT_ENTRY_STAMPED	0x80	/* the result has the stamp's words at @stamp_at */
 
 #define PBFT_RING_MIN	(1U << 12)

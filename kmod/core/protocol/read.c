@@ -256,7 +256,7 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	}
 	r->replier = m->replier;
-	/* A client that has a LOGGED reply expects to read its write. Later batches cause no delay. */
+	/* A client with a LOGGED reply expects to read its write. Later batches cause no delay. */
 	if (c->logged.highest_sent > c->executed.seq)
 		hold(c, cl, r, pkt->buf, c->logged.highest_sent);
 	else
