@@ -92,7 +92,7 @@ static int propose_highest(struct pbft_proposal *p, const struct pbft_cluster_ve
 	for (u32 id = 0; id < b->voters.n; id++)
 		lacking |= (u64)(is->epoch != b->epoch || is->offer[id] < p->value) << id;
 	log_waiting(p, "the next cluster version", lacking,
-		    "its vote is missing, and older releases already refuse this database", now);
+		    "its vote is missing, and older releases can no longer use this database", now);
 	err = pbft_store_exclude_older(p->st);
 	/* If a change of the membership has kept the votes from taking effect, repeat ours. */
 	if (has_offered(p, is) && (lacking || p->st->members.next))
