@@ -41,7 +41,8 @@ gone()
 {
 	stat=$(sed 's/.*) //' "/proc/$1/stat" 2>/dev/null)
 	case "$stat " in
-	' ' | Z*) return 0 ;;
+	' ') return 0 ;;
+	Z*) [ "$(echo "$stat" | cut -d ' ' -f 18)" -le 1 ]; return ;;	# its other threads
 	?" $$ "*) return 1 ;;
 	esac
 	case " $pids " in *" $1 "*) ;; *) return 1 ;; esac

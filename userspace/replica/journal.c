@@ -50,13 +50,12 @@ static void begin_flush(struct pbft_replica *r, bool wait)
 	err = pbft_durable_flush_begin(&d->durable);
 	if (!d->durable.async)
 		pbft_monitor_flush_begin(r->monitor, now_ns());
-	if (err || wait || !d->worker || d->sync_time < (has_readers ? QUICK_SYNC : SLOW_SYNC)) {
-		end_flush(r, err ?: timed_sync(d));
-		return;
+	if (!err && !wait && d->worker && d->sync_time >= (has_readers ? QUICK_SYNC : SLOW_SYNC)) {
+		pbft_replica_journal(r, &d->before);
+		d->syncing = pbft_worker_start(d->worker);
 	}
-	pbft_replica_journal(r, &d->before);
-	d->syncing = true;
-	pbft_worker_start(d->worker);
+	if (!d->syncing)
+		end_flush(r, err ?: timed_sync(d));
 }
 
 /*

@@ -152,11 +152,9 @@ int pbft_store_checkpoint_start(struct pbft_store *st)
 	copy_to_writer(st, &b->writer);
 	b->pending = true;
 	b->worker = b->worker ?: pbft_worker_new(run, b);
-	b->running = b->worker;
-	if (b->running) {
-		pbft_worker_start(b->worker);
+	b->running = b->worker && pbft_worker_start(b->worker);
+	if (b->running)
 		return 0;
-	}
 	run(b);
 	return finish(st, b) ?: pbft_store_join(st);
 }

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A thread that runs one blocking function for an event loop, one call at a time. */
+/*
+ * Runs a blocking function for an event loop, one call at a time. Each call has a thread of its
+ * own, because a killed process with an idle thread looks like a zombie while that thread still
+ * holds its sockets and locks.
+ */
 #ifndef PBFT_LIB_UTIL_WORKER_H
 #define PBFT_LIB_UTIL_WORKER_H
 
@@ -7,12 +11,12 @@
 
 struct pbft_worker;
 
-/* Start a thread that will call @fn with @arg. Return NULL if that fails. */
+/* Prepare to call @fn with @arg. Return NULL if that fails. */
 struct pbft_worker *pbft_worker_new(int (*fn)(void *arg), void *arg);
-/* Wait for a running call, and end the thread. @w may be NULL. */
+/* Wait for a running call, and free @w, which may be NULL. */
 void pbft_worker_free(struct pbft_worker *w);
-/* Begin a call. The previous one must have been collected. */
-void pbft_worker_start(struct pbft_worker *w);
+/* Begin a call, after collecting the previous one. Return false if no thread can be started. */
+bool pbft_worker_start(struct pbft_worker *w);
 /* Return a descriptor that is readable while a finished call waits to be collected. */
 int pbft_worker_fd(const struct pbft_worker *w);
 bool pbft_worker_has_finished(const struct pbft_worker *w);
