@@ -166,6 +166,7 @@ int pbft_replica_down(struct pbft_replica *r)
 		return 0;
 	rep_drain(r);
 	rep_disk_commit(r);
+	rep_flush(r);
 	if (d->durable.failed)
 		return -EIO;
 	rc = pbft_durable_down(&d->durable, pbft_knows_own_votes(r->core));

@@ -626,6 +626,11 @@ int pbft_replica_step_down(struct pbft_replica *r, bool leaving)
 	enter(r);
 	rc = pbft_step_down(r->core, r->now, leaving);
 	flush(r);
+	/* The announcement may wait for the journal, and a replica that leaves may not poll again. */
+	if (leaving) {
+		rep_disk_commit(r);
+		flush(r);
+	}
 	return rc;
 }
 
