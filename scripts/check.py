@@ -38,7 +38,8 @@ CHEAP_STATIC = "kerneldoc", "lua", "layers", "netlink", "mutants"
 LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "python"
 # `check.py quick` omits these tests because they use much processor time.
 EXPENSIVE = ("unit-journal-io", "user-released-cluster", "user-rolling-upgrade",
-             "user-members-cuts", "user-members-epochs", "user-members-slow")
+             "user-cluster-version", "user-members-cuts", "user-members-epochs",
+             "user-members-slow")
 # These kselftests take two thirds of the total time, so they form the step kselftest-long.
 LONG_KSELFTESTS = ("fail_sites", "blackout", "doctor", "journal_crash", "members", "sizes",
                    "journal_fault", "recover_schedule", "journal_device", "journal_rot", "journal",
