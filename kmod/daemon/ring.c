@@ -16,6 +16,7 @@
 #include <linux/log2.h>
 #include <linux/mm.h>
 #include <linux/sched/mm.h>
+#include <linux/sched/task.h>
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 #include <asm/shmparam.h>
@@ -37,6 +38,7 @@ struct pbft_ring {
 	u32 answers_head;
 	struct pbft_ring_answer *copy;	/* our private copy of the answer being decoded */
 	struct eventfd_ctx *bell;
+	struct task_struct *waiter;	/* is woken instead of @bell; holds a reference */
 	struct delayed_work doorbell_work;
 	struct work_struct free_work;
 	struct mm_struct *mm;	/* charged for the pinned pages; holds a reference */
@@ -167,7 +169,10 @@ void pbft_ring_wake(struct pbft_ring *ring, bool at_once)
 {
 	if (at_once && ring->woken != ring->tail) {
 		ring->woken = ring->tail;
-		pbft_compat_eventfd_signal(ring->bell);
+		if (ring->waiter)
+			wake_up_process(ring->waiter);
+		else
+			pbft_compat_eventfd_signal(ring->bell);
 		if (delayed_work_pending(&ring->doorbell_work))
 			cancel_delayed_work(&ring->doorbell_work);
 	} else if (ring->timed != ring->tail) {
@@ -176,11 +181,31 @@ void pbft_ring_wake(struct pbft_ring *ring, bool at_once)
 	ring->timed = ring->tail;
 }
 
+bool pbft_ring_prepare_wait(struct pbft_ring *ring)
+{
+	if (ring->mm != current->mm || ring->waiter || pbft_ring_used(ring) || answers_used(ring))
+		return false;
+	ring->waiter = get_task_struct(current);
+	set_current_state(TASK_INTERRUPTIBLE);
+	return true;
+}
+
+bool pbft_ring_finish_wait(struct pbft_ring *ring)
+{
+	if (ring->waiter == current) {
+		ring->waiter = NULL;
+		put_task_struct(current);
+	}
+	return pbft_ring_used(ring);
+}
+
 /* ---- setup and teardown --------------------------------------------------- */
 
 static void ring_free(struct pbft_ring *ring)
 {
 	cancel_delayed_work_sync(&ring->doorbell_work);
+	if (ring->waiter)
+		put_task_struct(ring->waiter);
 	if (ring->shared)
 		vunmap(ring->shared);
 	unpin_user_pages_dirty_lock(ring->page, ring->pinned, ring->shared);

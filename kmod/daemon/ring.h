@@ -47,6 +47,13 @@ bool pbft_ring_announce(struct pbft_ring *ring);
  * be delayed by some milliseconds.
  */
 void pbft_ring_wake(struct pbft_ring *ring, bool at_once);
+/*
+ * Make the next wake-up go to the current task instead of the eventfd, and set its state for
+ * schedule(). Return false, and do neither, if the task has work or does not own the ring.
+ */
+bool pbft_ring_prepare_wait(struct pbft_ring *ring);
+/* Send wake-ups to the eventfd again. Return true if the ring has a message. */
+bool pbft_ring_finish_wait(struct pbft_ring *ring);
 
 bool pbft_ring_has_answers(const struct pbft_ring *ring);
 /* Copy the daemon's oldest answer to *@copy. Return its length, 0 if there is none, or -EBADMSG. */

@@ -507,6 +507,9 @@ struct pbft_nl_entry {
  * PBFT_CMD_ANSWERS that does not report errors in the answers.
  */
 #define PBFT_IOC_ANSWERS	_IO(0xbf, 0x70)
+/* The same, and then sleep up to PBFT_WAIT_MS. Returns 1 if the ring has a message, or else 0. */
+#define PBFT_IOC_WAIT		_IO(0xbf, 0x71)
+#define PBFT_WAIT_MS		10
 
 /*
  * Shared memory for messages to the daemon: see "The ring" in Documentation/internals/netlink.rst.

@@ -575,7 +575,7 @@ static void test_malformed(const char *what, u32 len, u32 claimed, u16 attr_len)
 }
 
 /* Is the answer ring empty as soon as the doorbell returns, for each of several answers? */
-static bool doorbell_takes_answers(void)
+static bool doorbell_takes_answers(bool wait)
 {
 	struct due d;
 
@@ -585,7 +585,11 @@ static bool doorbell_takes_answers(void)
 		pbft_nl_gather(nl);
 		if (send_answer(&d))
 			return false;
-		pbft_nl_ring_doorbell(nl->ring, bound.id);
+		if (!wait)
+			pbft_nl_ring_doorbell(nl->ring, bound.id);
+		else if (pbft_nl_answer_and_wait(nl) &&
+			 (!pbft_nl_pending(nl) || pbft_nl_dispatch(nl, &ops, NULL, 0) < 0))
+			return false;
 		if (pbft_nl_ring_answers_left(nl->ring) || outcome(pbft_nl_flush(nl)))
 			return false;
 	}
@@ -606,10 +610,12 @@ static void test_doorbell(void)
 {
 	const int fd = nl->ring->doorbell;
 
-	ok(doorbell_takes_answers(), "the doorbell makes the module take the answers");
+	ok(doorbell_takes_answers(false), "the doorbell makes the module take the answers");
+	ok(doorbell_takes_answers(true) && is_well(),
+	   "so does the call that also waits, and the eventfd works afterwards");
 	ok(ioctl(fd, PBFT_IOC_ANSWERS, bound.id + 1000UL) && errno == ENOENT,
 	   "the doorbell refuses an unknown instance");
-	ok(ioctl(fd, PBFT_IOC_ANSWERS + 1, 0UL) && errno == ENOTTY,
+	ok(ioctl(fd, PBFT_IOC_WAIT + 1, 0UL) && errno == ENOTTY,
 	   "the doorbell refuses an unknown command");
 	ok(doorbell_refuses_nobody(), "opening the doorbell needs CAP_NET_ADMIN");
 	close(fd);

@@ -496,6 +496,11 @@ bool pbft_nl_wait_ring(struct pbft_nl *nl, int ms)
 	return nl->ring;
 }
 
+bool pbft_nl_answer_and_wait(struct pbft_nl *nl)
+{
+	return nl->ring && pbft_nl_ring_answer_and_wait(nl->ring, nl->id);
+}
+
 int pbft_nl_dispatch(struct pbft_nl *nl, const struct pbft_nl_daemon_ops *ops,
 		     void *arg, unsigned int max)
 {

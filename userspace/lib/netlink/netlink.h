@@ -216,6 +216,12 @@ bool pbft_nl_pending(const struct pbft_nl *nl);
  * without sleeping, if there is no ring.
  */
 bool pbft_nl_wait_ring(struct pbft_nl *nl, int ms);
+/*
+ * In one system call, pass on the gathered answers and sleep up to PBFT_WAIT_MS for a message in
+ * the ring. Return true if there is one; the caller must then call pbft_nl_dispatch(). The module
+ * may lack this call, so it does not replace pbft_nl_flush().
+ */
+bool pbft_nl_answer_and_wait(struct pbft_nl *nl);
 
 /**
  * pbft_nl_bind() - register as the daemon that executes the batches of instance @name

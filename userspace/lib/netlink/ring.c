@@ -135,6 +135,15 @@ void pbft_nl_ring_doorbell(struct nl_ring *ring, u32 id)
 	}
 }
 
+bool pbft_nl_ring_answer_and_wait(struct nl_ring *ring, u32 id)
+{
+	if (ring->doorbell < 0 || ioctl(ring->doorbell, PBFT_IOC_WAIT, (unsigned long)id) <= 0)
+		return false;
+	ring->socket = false;
+	ring->waited = true;
+	return true;
+}
+
 void *pbft_nl_ring_answer_reserve(struct nl_ring *ring, u32 size)
 {
 	const u32 at = ring->answers_tail & (ring->size - 1);

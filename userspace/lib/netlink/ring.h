@@ -64,6 +64,8 @@ u32 pbft_nl_ring_answers_left(const struct nl_ring *ring);
  * doorbell, or if the kernel refuses them.
  */
 void pbft_nl_ring_doorbell(struct nl_ring *ring, u32 id);
+/* See pbft_nl_answer_and_wait(). */
+bool pbft_nl_ring_answer_and_wait(struct nl_ring *ring, u32 id);
 /* Reserve space for an answer of at most @size bytes. Return it, or NULL if the ring is full. */
 void *pbft_nl_ring_answer_reserve(struct nl_ring *ring, u32 size);
 /* Make the first @len bytes of the reservation visible to the kernel. */

@@ -364,6 +364,15 @@ u64 pbft_app_deadline(const struct pbft_app *app)
 	return min(t, pbft_trace_deadline(&app->trace));
 }
 
+bool pbft_app_rest(struct pbft_app *app, u64 until)
+{
+	if (failed(app) || !app->xfer || pbft_store_checkpoint_pending(app->st) ||
+	    pbft_app_deadline(app) < until)
+		return false;
+	pbft_read_queue_end_round(&app->reads);
+	return true;
+}
+
 const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app)
 {
 	return app->recovery ? pbft_recovery_report(app->recovery) : NULL;

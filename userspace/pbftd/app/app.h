@@ -60,6 +60,11 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 /* Run the timers of state transfer and proactive recovery. */
 void pbft_app_tick(struct pbft_app *app, u64 now);
 u64 pbft_app_deadline(const struct pbft_app *app);
+/*
+ * Call this instead of pbft_app_tick() after a pass that has had only reads. Return false if that
+ * function is needed after all, because something is due before @until.
+ */
+bool pbft_app_rest(struct pbft_app *app, u64 until);
 
 /* Return the message of the fatal error that stopped the application, or NULL. */
 const char *pbft_app_error(const struct pbft_app *app);

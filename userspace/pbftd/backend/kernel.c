@@ -31,6 +31,7 @@ struct kernel {
 	struct pbft_spin spin;
 	bool no_ring_logged;
 	bool no_gso;
+	bool has_read;		/* the last dispatch_tasks() has handled a READ */
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];
 	struct pbft_gso_queue gso_queue;
 };
@@ -109,7 +110,10 @@ static void on_confirm(void *arg, u32 id, u64 seq)
 
 static void on_read(void *arg, u32 id, const struct pbft_read *read)
 {
-	pbft_app_read(((struct kernel *)arg)->b.app, read);
+	struct kernel *k = arg;
+
+	k->has_read = true;
+	pbft_app_read(k->b.app, read);
 }
 
 /*
@@ -542,8 +546,10 @@ static u64 kernel_deadline(struct pbft_backend *b)
 static int dispatch_tasks(struct kernel *k)
 {
 	struct pbft_backend *b = &k->b;
-	int n = pbft_nl_dispatch(k->nl, &daemon_ops, k, DISPATCH_MAX);
+	int n;
 
+	k->has_read = false;
+	n = pbft_nl_dispatch(k->nl, &daemon_ops, k, DISPATCH_MAX);
 	if (n == -ENETDOWN || n == -ENOBUFS) {
 		request_rebind(k, "cannot receive from the module", pbft_nl_error(k->nl));
 		return 0;
@@ -572,6 +578,26 @@ static int kernel_gather(struct pbft_backend *b, bool on)
 	return 0;
 }
 
+/*
+ * After a lone READ the event loop has nothing to do, so answer it and wait for the next message in
+ * one system call. Return true if a message has arrived, and update *@woke.
+ */
+static bool answer_and_wait(struct kernel *k, u64 *woke)
+{
+	const u64 now = now_ns(), until = now + PBFT_WAIT_MS * NSEC_PER_MSEC;
+	bool arrived;
+
+	if (until > k->b.wait_until || k->spin.span || k->b.lost || !pbft_app_rest(k->b.app, until))
+		return false;
+	if (!k->spin.limit)
+		return pbft_nl_answer_and_wait(k->nl);
+	pbft_spin_end(&k->spin, *woke);
+	pbft_spin_on(&k->spin, now);
+	arrived = pbft_nl_answer_and_wait(k->nl);
+	*woke = now_ns();
+	return arrived;
+}
+
 static int kernel_poll(struct pbft_backend *b)
 {
 	struct kernel *k = to_kernel(b);
@@ -580,7 +606,9 @@ static int kernel_poll(struct pbft_backend *b)
 
 	kernel_gather(b, true);
 	k->gso_queue.open = !k->no_gso;
-	n = dispatch_tasks(k);
+	do {
+		n = dispatch_tasks(k);
+	} while (n == 1 && k->has_read && answer_and_wait(k, &woke));
 	pbft_gso_flush(&k->gso_queue);
 	rc = kernel_gather(b, false);
 	if (n > 0 && k->spin.limit)

@@ -70,7 +70,7 @@ struct pbft_backend_ops {
 	int (*fd)(struct pbft_backend *b);
 	int (*disk_fd)(struct pbft_backend *b);		/* optional: a second one, or -1 */
 	u64 (*deadline)(struct pbft_backend *b);	/* next timer, or U64_MAX */
-	int (*poll)(struct pbft_backend *b);		/* process input without blocking */
+	int (*poll)(struct pbft_backend *b);		/* process input; see @wait_until */
 	/*
 	 * Optional: sleep for up to @ms on fd() alone, which is cheaper than ppoll() on all
 	 * descriptors. The caller then calls poll(). Return false if this is not possible.
@@ -179,6 +179,7 @@ struct pbft_backend {
 	/* Set before bind() to allow the execution of batches that are not committed yet. */
 	bool tentative;
 	struct pbft_link_opts link;	/* set before bind() */
+	u64 wait_until;		/* poll() may sleep for further input, but not beyond this time */
 	bool backlog;		/* the last poll() had so much input that more may be waiting */
 	bool changed;		/* an event occurred, so the status file should be updated */
 	bool mute;		/* kernel backend: the replica does not vote yet */
