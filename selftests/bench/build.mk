@@ -44,11 +44,11 @@ bench-machines:
 	B=$(B) $(bench)/machines.py $(ARGS)
 
 .PHONY: bench-targets
-## bench-targets: measure the manual's figures (20 minutes)
+## bench-targets: measure the manual's figures (15 minutes)
 bench-targets:
-	scripts/deps.sh build vm bench peers
-	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,$(bench-progs) bench-fill) bench-module
-	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/targets.sh
+	scripts/deps.sh build bench peers
+	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench bench-fill)
+	B=$(B) $(bench)/targets.sh
 
 bench: $(if $(BENCH_QUICK),,bench-targets)
 
@@ -59,7 +59,7 @@ bench-peers: bench-crash
 ## bench-journal: measure the cost of journals
 ## bench-transfer: measure a state transfer
 ## bench-store: compare the key-value store on kernel and userspace replicas
-## bench-kernel: run only the cases of bench-store that have a target (five minutes)
+## bench-kernel: run only the wall-clock cases of bench-store; prefer bench-machines
 ## bench-peers: compare the store with etcd and the systems in BENCH_PEERS
 ## bench-crash: compare FaultModel = crash with etcd
 ## bench-encrypt: measure the cost of encryption (five minutes)

@@ -11,7 +11,7 @@ default, and a directory of its own: build/bench-NAME.
   run.py --journal    only journals
   run.py --transfer   only state transfer
   run.py --store      only the key-value store, kernel over userspace
-  run.py --kernel     of that, only the rows that have a target
+  run.py --kernel     of that, only the wall clock on idle processors
   run.py --peers      the store beside other systems, which no full run has
   run.py --encrypt    what encryption costs
   run.py --crash      likewise: FaultModel = crash beside etcd

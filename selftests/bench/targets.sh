@@ -2,20 +2,21 @@
 # SPDX-License-Identifier: GPL-2.0
 # Measure the headline figures, for `make bench-targets`. Writes figures.md and latency.svg to
 # $B/bench. Documentation/performance contains copies of both. Standard output also compares the
-# figures with their targets, and has the rows of `make bench-kernel`. The manual leaves both out.
+# figures with their targets, which the manual leaves out.
 set -euo pipefail
 here=$(dirname "$0") out=${B:-build}/bench
 mkdir -p "$out"
-"$here/run.py" --kernel >&2
 {
-	printf '# Figures\n\n'
-	sed -n '/^Made by/{s/bench-kernel/bench-targets/;p}' "$out/kernel.md"
-	printf '\n[The method](method.md) says what each figure means.\n\n'
+	cat <<END
+# Figures
+
+Made by \`make bench-targets\` on $(date +%F), at revision $(git rev-parse --short HEAD || echo unknown), on $(nproc) CPUs
+($(sed -n '/^model name/{s/.*: //p;q}' /proc/cpuinfo)). These are userspace replicas; [kernel replicas are compared with them](machines.md)
+on a page of their own. [The method](method.md) says what each figure means.
+
+END
 	"$here/targets.py"
 	printf '## By the size of the state\n\n'
 	"$here/keys.py"
-	printf '\n## Kernel over userspace replicas\n\n'
-	sed '1,/^Made by/d' "$out/kernel.md"
 } | tee "$out/targets.md"
-sed -E 's/ \((misses|meets) [0-9.]+\)//g; /^## Kernel over userspace replicas/,$d' \
-	"$out/targets.md" | cat -s >"$out/figures.md"
+sed -E 's/ \((misses|meets) [0-9.]+\)//g' "$out/targets.md" | cat -s >"$out/figures.md"

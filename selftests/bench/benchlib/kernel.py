@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""The module's targets against userspace replicas: `make bench-kernel`, and the table of the demo.
+"""Kernel over userspace replicas by the wall clock: `make bench-kernel`, and the demo under KVM.
 
 Both kinds run in one VM, with the key-value store and journals, and are measured alternately.
 """
@@ -10,41 +10,9 @@ from .report import heading, pm, publish, table
 
 Row = dict[str, Any]
 
-# The targets for the median latency. These rows must also reach THROUGHPUT.
-LATENCY = {("put", 1): 0.5, ("put", 8): 0.6, ("put", 64): 0.67,
-           ("get", 1): 0.5, ("get", 8): 0.5, ("get", 64): 0.5}
-THROUGHPUT = 1.5
-# In these rows the module must not be behind.
-OTHERS = [("logged", 1), ("logged", 8), ("logged", 64), ("mix", 8), ("first", 1), ("first", 64),
-          ("cold", 1), ("cold", 64)]
+ROWS = [*((work, clients) for work in ("put", "get", "logged") for clients in (1, 8, 64)),
+        ("mix", 8), ("first", 1), ("first", 64), ("cold", 1), ("cold", 64)]
 DEMO = [("put", 1), ("logged", 1), ("get", 1), ("cold", 1)]
-
-
-def verdict(met: bool) -> str:
-    return "met" if met else "missed"
-
-
-def targets(rows: list[Row]) -> list[list[str]]:
-    """Return the three lines of the summary."""
-    main = [row for row in rows if (row["work"], row["clients"]) in LATENCY]
-    others = [row for row in rows if row not in main]
-
-    def listed(some: list[Row], what: str) -> str:
-        return ", ".join(f"{row[what]['median']:.2f}" for row in some)
-
-    behind = [row for row in others
-              if row["latency"]["median"] > 1 or row["throughput"]["median"] < 1]
-    return [
-        ["latency of `put`, then of `get`, with 1, 8, 64 clients", listed(main, "latency"),
-         "at most " + ", ".join(str(LATENCY[row["work"], row["clients"]]) for row in main),
-         verdict(all(row["latency"]["median"] <= LATENCY[row["work"], row["clients"]]
-                     for row in main))],
-        ["throughput of each", listed(main, "throughput"), f"at least {THROUGHPUT}",
-         verdict(all(row["throughput"]["median"] >= THROUGHPUT for row in main))],
-        ["every other row: worst latency, worst throughput",
-         f"{max(row['latency']['median'] for row in others):.2f}, "
-         f"{min(row['throughput']['median'] for row in others):.2f}", "never behind",
-         verdict(not behind)]]
 
 
 def details(rows: list[Row]) -> list[str]:
@@ -57,9 +25,8 @@ def details(rows: list[Row]) -> list[str]:
 
 def measure(header: dict[str, Any]) -> None:
     """Write kernel.json and kernel.md, and print the tables."""
-    rows = store.by_clock(False, [*LATENCY, *OTHERS], "the targets")
-    lines = [*table(["kernel over userspace, by the clock", "measured", "target", ""],
-                    targets(rows)), *details(rows)]
+    rows = store.by_clock(False, ROWS, "by the clock")
+    lines = details(rows)
     publish("kernel", {**header, "rows": rows}, [*heading("Kernel / userspace", header), *lines])
     print("\n".join(lines))
 
