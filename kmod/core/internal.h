@@ -24,6 +24,7 @@
 #include "core/state/checkpoint.h"
 #include "core/state/clients.h"
 #include "core/state/log.h"
+#include "core/state/relay.h"
 #include "core/state/restart.h"
 #include "core/state/outbox.h"
 #include "core/state/peers.h"

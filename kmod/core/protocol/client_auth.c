@@ -13,91 +13,11 @@
  * could authenticate it. A replica whose own MAC in the request is invalid accepts f + 1 ENDORSEs
  * instead.
  *
- * Suspicion ends by time. What may have cost a view change is an offence, and its probation grows
- * with each repetition. What has cost only a short delay, and can also happen to a correct client,
- * makes the key suspected for two base timeouts.
+ * state/suspicion.c decides for how long a key is suspected.
  */
 #include "core/internal.h"
 
-/* The probation is t_max after the first offence, and four times longer after each further one. */
-#define OFFENCES_MAX	4
-/* One offence is forgotten after so many times t_max, which is a day by default. */
-#define FORGET_AFTER	1440
-#define VIEWS_WAITED_MAX	2
 #define REFUSALS_MAX	3	/* how often a refused request is relayed again without a pause */
-/*
- * The count of the view changes that a client has caused is reset once the client has caused none
- * for EXPIRY_WINDOW * t_max (the setting TimeoutMax).
- */
-#define EXPIRY_WINDOW	60
-
-/*
- * The key of @cl is suspected. All users of a key share the blame, or a faulty client could repeat
- * its attack under each of its sub-client ids.
- */
-void pbft_suspect_inherit(struct pbft_core *c, struct pbft_client *cl)
-{
-	u32 i;
-
-	if (cl->suspected)
-		return;
-	cl->endorsements = kzalloc(c->n * sizeof(*cl->endorsements), PBFT_GFP_CLIENT);
-	if (!cl->endorsements)
-		return;
-	cl->suspected = true;
-	list_del_init(&cl->prop_node);
-	for (i = 0; i < PBFT_CLIENT_WINDOW; i++) {
-		if (!cl->pending[i].buf)
-			continue;
-		cl->pending[i].timing = (struct pbft_request_timing){ };
-		cl->pending[i].endorsed = 0;
-		pbft_endorse_suspected(c, cl, &cl->pending[i], true);
-	}
-	pbft_client_wait(c, cl);
-}
-
-static bool key_suspected(const struct pbft_core *c, const struct pbft_client *cl)
-{
-	return c->now < cl->owner->suspicion.until;
-}
-
-/* Ids without a pending request become suspected when their next request or ENDORSE arrives. */
-static void suspect_key(struct pbft_core *c, struct pbft_client *cl, u64 duration)
-{
-	struct pbft_client *owner = cl->owner, *user;
-	bool known = key_suspected(c, cl);
-	u32 i;
-
-	owner->suspicion.until = max(owner->suspicion.until, c->now + duration);
-	pbft_suspect_inherit(c, cl);
-	if (known)
-		return;
-	c->cnt.suspicions++;
-	for (i = 0; pbft_has_subclients(owner->id) && i < PBFT_KEY_USERS; i++) {
-		user = i ? pbft_client_find(c, pbft_subclient(owner->id, i)) : owner;
-		if (user && user->owner == owner && user->pend_count)
-			pbft_suspect_inherit(c, user);
-	}
-}
-
-static void suspect_briefly(struct pbft_core *c, struct pbft_client *cl)
-{
-	suspect_key(c, cl, 2 * c->cfg.t_base);
-}
-
-static void count_offence(struct pbft_core *c, struct pbft_client *cl)
-{
-	struct pbft_suspicion *key = &cl->owner->suspicion;
-	u64 forgotten;
-
-	if (c->now >= key->probation_until) {
-		forgotten = (c->now - key->probation_until) / c->cfg.t_max / FORGET_AFTER;
-		key->offences -= min_t(u64, key->offences, forgotten);
-		key->offences += key->offences < OFFENCES_MAX;
-		key->probation_until = c->now + (c->cfg.t_max << 2 * (key->offences - 1));
-	}
-	suspect_key(c, cl, key->probation_until - c->now);
-}
 
 /*
  * Find the client that an ENDORSE names. If it is an unknown sub-client (subclient.h), create it
@@ -110,84 +30,11 @@ static struct pbft_client *endorsed_client(struct pbft_core *c, u32 id)
 
 	if (!cl) {
 		cl = pbft_client_find(c, pbft_subclient_owner(id));
-		cl = cl && key_suspected(c, cl) ? pbft_client_get(c, id) : NULL;
+		cl = cl && pbft_key_suspected(cl, c->now) ? pbft_client_get(c, id) : NULL;
 	}
-	if (cl && key_suspected(c, cl))
+	if (cl && pbft_key_suspected(cl, c->now))
 		pbft_suspect_inherit(c, cl);
 	return cl;
-}
-
-/*
- * A request of @cl has timed out and caused a view change. If that keeps happening, suspect its key
- * of sending MACs that are valid only at some replicas. Return: true if it is suspected for that.
- */
-static bool on_expired(struct pbft_core *c, struct pbft_client *cl)
-{
-	struct pbft_suspicion *key = &cl->owner->suspicion;
-
-	if (key->expired && key->expired_view == c->view)
-		return false;
-	/*
-	 * Reset the count of view changes that this key has caused, but only after a long time
-	 * without a timeout. An executed request must not reset it, because a faulty client can mix
-	 * valid requests with its bad ones.
-	 */
-	if (!pbft_within(c, key->expired, EXPIRY_WINDOW * c->cfg.t_max))
-		key->views_waited = 0;
-	key->expired = c->now;
-	key->expired_view = c->view;
-	key->proposer = BIT_ULL(c->proposer) & pbft_others(c);
-	if (++key->views_waited < VIEWS_WAITED_MAX)
-		return false;
-	count_offence(c, cl);
-	return true;
-}
-
-/*
- * The view is ending. Count this view change against each key with a request that has waited for
- * @timeout or longer, because that request may have caused it. But if NACKs have named the key that
- * stalled the view, the others have only waited behind it.
- */
-void pbft_clients_expired(struct pbft_core *c, u64 timeout)
-{
-	bool explained = c->wrong_macs_at > c->entered && c->max_seen + c->held_count > c->last_committed;
-	struct pbft_client *cl;
-
-	/* A proposer that has missed its heartbeat is at fault: no client can silence it. */
-	if (!pbft_proposes(c) && !pbft_within(c, c->peers[c->proposer].heard, 3 * c->cfg.t_heartbeat / 2))
-		return;
-restart:
-	list_for_each_entry(cl, &c->waiting, wait_node) {
-		if (cl->wait_since + timeout > c->now)
-			break;
-		if (explained && c->now >= cl->owner->suspicion.probation_until)
-			continue;
-		/* A suspicion moves all clients of the key on this list. */
-		if (on_expired(c, cl))
-			goto restart;
-	}
-}
-
-/* Add the replicas @by to @r. Return true if they include a correct one, and then start anew. */
-static bool confirmed_by(const struct pbft_core *c, struct pbft_reporters *r, u64 by)
-{
-	if (!r->who || !pbft_vote_fresh(c, r->since))
-		*r = (struct pbft_reporters){ .since = c->now };
-	r->who |= by;
-	if (!pbft_has_honest(&c->voters, r->who))
-		return false;
-	r->who = 0;
-	return true;
-}
-
-static void nacked(struct pbft_core *c, u32 client, u32 by)
-{
-	struct pbft_client *cl = pbft_client_or_owner(c, client);
-
-	if (!cl || !confirmed_by(c, &cl->owner->suspicion.nacked, BIT_ULL(by)))
-		return;
-	c->wrong_macs_at = c->now;
-	count_offence(c, cl);
 }
 
 /*
@@ -199,23 +46,21 @@ void pbft_check_relayed(struct pbft_core *c, const struct pbft_request *msg, u32
 	u64 session = le64_to_cpu(msg->session), t = le64_to_cpu(msg->hdr.seq);
 	u32 id = le32_to_cpu(msg->hdr.sender);
 	struct pbft_client *cl = pbft_client_or_owner(c, id);
+	struct pbft_pending *p = NULL;
 	struct pbft_buf *buf;
 	struct pbft_nack *m;
 
 	if (c->pending || !pbft_proposes(c) || !cl)
 		return;
 	if (cl->id == id) {
-		struct pbft_pending *p = pbft_pending_find(cl, session, t);
-
+		p = pbft_pending_find(cl, session, t);
 		if (session < cl->session || t < pbft_committed_next(cl, session) ||
 		    (p && pbft_pending_eligible(c, cl, p)))
 			return;
-		/* We have the request, and only wait for ENDORSEs, so the suspicion may end. */
-		if (p)
-			cl = NULL;
 	}
-	if (cl && confirmed_by(c, &cl->owner->suspicion.refused, BIT_ULL(from)))
-		suspect_briefly(c, cl);
+	/* A request that we have only waits for ENDORSEs, which must not prolong the suspicion. */
+	if (!p)
+		pbft_suspect_disputed(c, cl, BIT_ULL(from));
 	buf = pbft_msg(c, PBFT_NACK, sizeof(*m) + 8, c->view, 0);
 	if (buf) {
 		m = (void *)buf->data;
@@ -238,7 +83,7 @@ static void on_refused(struct pbft_core *c, u32 id)
 	if (!p || !p->relayed)
 		return;
 	if (!cl->suspected) {
-		suspect_briefly(c, cl);
+		pbft_suspect_briefly(c, cl);
 		return;
 	}
 	if (p->timing.refusals < REFUSALS_MAX) {
@@ -268,9 +113,8 @@ void pbft_suspect_withheld(struct pbft_core *c, const struct pbft_slot *s, u32 f
 		const struct pbft_batch_item *it = &s->batch->items[i];
 		struct pbft_client *cl = pbft_client_find(c, it->client);
 
-		if (cl && le32_to_cpu(it->msg->op_len) > c->cfg.inline_max &&
-		    confirmed_by(c, &cl->owner->suspicion.refused, lacking))
-			suspect_briefly(c, cl);
+		if (cl && le32_to_cpu(it->msg->op_len) > c->cfg.inline_max)
+			pbft_suspect_disputed(c, cl, lacking);
 	}
 }
 
@@ -299,7 +143,7 @@ void pbft_send_nack(struct pbft_core *c, struct pbft_slot *s)
 		if (b->items[i].authentic)
 			continue;
 		m->clients[n++] = cpu_to_le32(b->items[i].client);
-		nacked(c, b->items[i].client, c->self);
+		pbft_suspect_nacked(c, b->items[i].client, c->self);
 	}
 	size = sizeof(*m) + ALIGN(n * sizeof(__le32), 8);
 	m->digest = b->digest;
@@ -348,7 +192,7 @@ void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	}
 	for (i = 0; i < le32_to_cpu(m->count); i++)
-		nacked(c, le32_to_cpu(m->clients[i]), pkt->head.sender);
+		pbft_suspect_nacked(c, le32_to_cpu(m->clients[i]), pkt->head.sender);
 	answer_nack(c, pkt);
 }
 
@@ -367,25 +211,6 @@ void pbft_endorse_answered(struct pbft_core *c, const struct pbft_request *msg)
 		return;
 	pbft_request_digest_of(&d, msg);
 	pbft_send_endorse(c, client, session, t, &d, BIT_ULL(c->proposer), 0);
-}
-
-/*
- * If client @cl is suspected of bad MACs, broadcast an ENDORSE, which reports that we could
- * authenticate its request @p, and ask the other replicas for their ENDORSEs. If @pass_on is set,
- * the request came straight from the client, so relay it too, in case the others lack it. A relayed
- * request is not relayed again, or it would circulate forever.
- */
-void pbft_endorse_suspected(struct pbft_core *c, struct pbft_client *cl,
-			    struct pbft_pending *p, bool pass_on)
-{
-	if (!cl->suspected || pbft_within(c, p->endorsed, c->cfg.t_resend))
-		return;
-	p->endorsed = c->now;
-	pbft_endorse_request(c, cl, cl->pend_session, p->t, &p->digest, c->self);
-	if (pass_on)
-		pbft_relay_to(c, p, pbft_others(c));
-	pbft_send_endorse(c, cl->id, cl->pend_session, p->t, &p->digest, pbft_others(c),
-			  PBFT_ENDORSE_ASK);
 }
 
 /*

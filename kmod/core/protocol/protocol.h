@@ -139,27 +139,13 @@ void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt);
 /* Handle the application's answer to pbft_read_session(). @res may be NULL. */
 void pbft_session_found(struct pbft_core *c, u32 client, const struct pbft_result *res);
 
-/* relay.c: passing requests to other replicas */
-void pbft_relay_to(struct pbft_core *c, struct pbft_pending *p, u64 to);
-/* Does nothing if @p was relayed within the last resend interval. */
-void pbft_relay_to_proposer(struct pbft_core *c, struct pbft_pending *p);
-void pbft_send_endorse(struct pbft_core *c, u32 client, u64 session, u64 t,
-		       const struct pbft_digest *d, u64 to, u32 flags);
-/* Handle PBFT_ENDORSE_OFFER. Return the request if we have it already. */
-struct pbft_pending *pbft_on_offer(struct pbft_core *c, const struct pbft_packet *pkt);
-void pbft_on_want(struct pbft_core *c, const struct pbft_packet *pkt);
-
 /* client_auth.c: clients whose MACs are invalid at some replicas */
 void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_send_nack(struct pbft_core *c, struct pbft_slot *s);
-void pbft_suspect_inherit(struct pbft_core *c, struct pbft_client *cl);
-void pbft_endorse_suspected(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending *p,
-			    bool pass_on);
 void pbft_check_relayed(struct pbft_core *c, const struct pbft_request *msg, u32 from);
 void pbft_suspect_withheld(struct pbft_core *c, const struct pbft_slot *s, u32 from);
 void pbft_endorse_answered(struct pbft_core *c, const struct pbft_request *msg);
-void pbft_clients_expired(struct pbft_core *c, u64 timeout);
 
 /* reply.c: answers to clients */
 /*

@@ -245,7 +245,7 @@ void pbft_request_add(struct pbft_core *c, const struct pbft_packet *pkt,
 
 	if (!cl)
 		return;
-	if (unlikely(c->now < cl->owner->suspicion.until))
+	if (unlikely(pbft_key_suspected(cl, c->now)))
 		pbft_suspect_inherit(c, cl);
 	if (!admit_request(c, cl, msg, relayed)) {
 		if (relayed && session == cl->session && t < cl->next &&
@@ -267,7 +267,7 @@ void pbft_request_add(struct pbft_core *c, const struct pbft_packet *pkt,
 		p->awaited |= relayed;
 		/*
 		 * The client's request timer may have been stopped, because its requests caused too
-		 * many view changes (client_auth.c). If so, restart it.
+		 * many view changes (suspicion.c). If so, restart it.
 		 */
 		if (list_empty(&cl->wait_node))
 			pbft_client_wait(c, cl);

@@ -159,6 +159,11 @@ struct pbft_client {
 	struct pbft_pending_read *readings;
 };
 
+static inline bool pbft_key_suspected(const struct pbft_client *cl, u64 now)
+{
+	return now < cl->owner->suspicion.until;
+}
+
 /* ---- clients.c: the client table ------------------------------------------ */
 
 struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id);

@@ -129,7 +129,7 @@ bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *
 
 void pbft_suspicion_expire(struct pbft_core *c, struct pbft_client *cl)
 {
-	if (c->now < cl->owner->suspicion.until)
+	if (pbft_key_suspected(cl, c->now))
 		return;
 	cl->suspected = false;
 	pbft_endorsements_free(c, cl);

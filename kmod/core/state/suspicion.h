@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What a replica holds against a client key: see protocol/client_auth.c. */
+/* What a replica holds against a client key. */
 #ifndef PBFT_CORE_STATE_SUSPICION_H
 #define PBFT_CORE_STATE_SUSPICION_H
 
@@ -25,5 +25,14 @@ struct pbft_suspicion {
 	 */
 	u64 proposer;
 };
+
+struct pbft_client;
+struct pbft_core;
+
+void pbft_suspect_inherit(struct pbft_core *c, struct pbft_client *cl);
+void pbft_suspect_briefly(struct pbft_core *c, struct pbft_client *cl);
+void pbft_suspect_disputed(struct pbft_core *c, struct pbft_client *cl, u64 by);
+void pbft_suspect_nacked(struct pbft_core *c, u32 client, u32 by);
+void pbft_clients_expired(struct pbft_core *c, u64 timeout);
 
 #endif /* PBFT_CORE_STATE_SUSPICION_H */

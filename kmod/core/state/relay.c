@@ -93,3 +93,22 @@ void pbft_on_want(struct pbft_core *c, const struct pbft_packet *pkt)
 		p->timing.known += c->pace.allowance / 2;
 	}
 }
+
+/*
+ * If client @cl is suspected of bad MACs, broadcast an ENDORSE, which reports that we could
+ * authenticate its request @p, and ask the other replicas for their ENDORSEs. If @pass_on is set,
+ * the request came straight from the client, so relay it too, in case the others lack it. A relayed
+ * request is not relayed again, or it would circulate forever.
+ */
+void pbft_endorse_suspected(struct pbft_core *c, struct pbft_client *cl,
+			    struct pbft_pending *p, bool pass_on)
+{
+	if (!cl->suspected || pbft_within(c, p->endorsed, c->cfg.t_resend))
+		return;
+	p->endorsed = c->now;
+	pbft_endorse_request(c, cl, cl->pend_session, p->t, &p->digest, c->self);
+	if (pass_on)
+		pbft_relay_to(c, p, pbft_others(c));
+	pbft_send_endorse(c, cl->id, cl->pend_session, p->t, &p->digest, pbft_others(c),
+			  PBFT_ENDORSE_ASK);
+}
