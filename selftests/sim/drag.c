@@ -4,6 +4,7 @@
  * seed is fixed, so the figures do not depend on the machine.
  *
  * usage: pbft-sim-drag [TEXT]	check the cases whose names contain TEXT, and print TAP
+ *	  pbft-sim-drag --hour		check each faulty client for an hour, which takes minutes
  *	  pbft-sim-drag --adaptive	for each load, print the hop in us, the operations of each
  *					client, and for the adversary's best strategy the percentage
  *					of the throughput, the latency, and the normal latency in ms
@@ -144,6 +145,16 @@ static void check_client(const struct drag_case *c)
 	   "a client with %s causes at most %u view changes, and leaves 70 percent", c->name, c->views);
 }
 
+/* Long hops keep the simulation of an hour short. */
+static void check_client_for_an_hour(const struct drag_case *c)
+{
+	struct drag_case hour = *c;
+
+	hour.setup.hop = 50 * MS;
+	ok(run_case(&hour, DRAG_BEGIN, 3600 * SEC).views <= 6,
+	   "a client with %s causes at most 6 view changes in an hour", c->name);
+}
+
 static void check_excluded(const struct drag_case *c)
 {
 	ok(run_case(c, 2 * SEC, 4 * SEC).rate >= 0.4 * normal(c->setup).rate,
@@ -206,6 +217,8 @@ int main(int argc, char **argv)
 	check_all(slow, ARRAY_SIZE(slow), text, check_slow);
 	check_all(healthy, ARRAY_SIZE(healthy), text, check_healthy);
 	check_all(clients, ARRAY_SIZE(clients), text, check_client);
+	if (!strcmp(text, "--hour"))
+		check_all(clients, ARRAY_SIZE(clients), "", check_client_for_an_hour);
 	check_all(excluded, ARRAY_SIZE(excluded), text, check_excluded);
 	/* The other loads take too long for a test. */
 	if (strstr("adaptive", text)) {
