@@ -211,7 +211,8 @@ def run(episode: Episode, monitor: Monitor) -> set[str]:
     monitor.log(f"episode {episode}")
     monitor.members()
     faults = Faults(monitor, rng)
-    for name in episode.faults:
+    # The rate of loss depends on whether a voter has failed, so the loss begins last.
+    for name in sorted(episode.faults, key=lambda name: name == "loss"):
         faults.inject(name)
     if cluster.members.tolerates(faults.impaired):
         faults.check()
