@@ -52,8 +52,8 @@ void pbft_op_wait(struct pbft_op *op, const void *low, u32 llen, const void *hig
 	if (!op->read || !ws)
 		return;
 	ws->wanted.kind = PBFT_WAIT_KEYS;
-	set_bound(&ws->wanted.keys.low, low, llen);
-	set_bound(&ws->wanted.keys.high, high, hlen);
+	set_bound(&ws->wanted.low, low, llen);
+	set_bound(&ws->wanted.high, high, hlen);
 }
 
 void pbft_op_wait_for_batch(struct pbft_op *op)
@@ -74,7 +74,7 @@ static void insert(struct list_head *list, struct pbft_waiter *w)
 static void dequeue(struct pbft_waiters *ws, struct pbft_waiter *w)
 {
 	if (w->range.kind == PBFT_WAIT_KEYS && !w->woken)
-		pbft_interval_remove(&ws->ranges, &w->range.keys);
+		pbft_interval_remove(&ws->ranges, &w->keys);
 	list_del(&w->node);
 }
 
@@ -136,9 +136,11 @@ bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
 	w->until = until ?: now + timeout;
 	w->range = ws->wanted;
 	w->range.kind = kind;
+	w->keys.low = (struct pbft_bound){ w->range.low.b, w->range.low.len };
+	w->keys.high = (struct pbft_bound){ w->range.high.b, w->range.high.len };
 	wake_after_batch(ws);
 	if (kind == PBFT_WAIT_KEYS)
-		pbft_interval_insert(&ws->ranges, &w->range.keys);
+		pbft_interval_insert(&ws->ranges, &w->keys);
 	insert(kind == PBFT_WAIT_KEYS ? &ws->keys : &ws->batch, w);
 	ws->count++;
 	return true;
@@ -151,7 +153,7 @@ void pbft_waiters_changed(struct pbft_waiters *ws, const void *key, u32 klen)
 	struct pbft_interval *range;
 
 	while (ws && (range = pbft_interval_find(ws->ranges, key, klen)))
-		wake(ws, container_of(range, struct pbft_waiter, range.keys));
+		wake(ws, container_of(range, struct pbft_waiter, keys));
 }
 
 void pbft_waiters_wake_all(struct pbft_waiters *ws)

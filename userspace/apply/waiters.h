@@ -9,12 +9,13 @@
 
 #include <linux/list.h>
 
-#include "interval_tree.h"
+#include "lib/util/interval_tree.h"
+#include "store/record.h"
 #include "store/store.h"
 
 struct pbft_wait_range {
 	enum { PBFT_WAIT_NONE, PBFT_WAIT_KEYS, PBFT_WAIT_BATCH } kind;
-	struct pbft_interval keys;
+	struct pbft_leaf_key low, high;
 };
 
 struct pbft_waiter {
@@ -25,6 +26,7 @@ struct pbft_waiter {
 	u64 until;
 	bool woken;		/* the state has changed, so the read must be executed again */
 	struct pbft_wait_range range;
+	struct pbft_interval keys;	/* points into @range */
 	u8 bytes[];		/* the read's operation, followed by its result */
 };
 

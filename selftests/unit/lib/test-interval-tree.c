@@ -3,7 +3,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "apply/interval_tree.h"
+#include "lib/util/interval_tree.h"
+#include "store/record.h"
 #include "../tap.h"
 
 #define NODES	4096
@@ -11,6 +12,7 @@
 #define STEPS	200000
 
 static struct pbft_interval node[NODES], *tree;
+static struct pbft_leaf_key low[FEW], high[FEW];
 static bool inserted[NODES];
 
 /* Keys are short and have few letters, so that many are equal or prefixes of each other. */
@@ -24,7 +26,7 @@ static void random_key(struct pbft_leaf_key *key)
 static bool contains(const struct pbft_interval *n, const struct pbft_leaf_key *key)
 {
 	return pbft_key_cmp(n->low.b, n->low.len, key->b, key->len) <= 0 &&
-	       pbft_key_cmp(n->high.b, n->high.len, key->b, key->len) > 0;
+	       (!n->high.b || pbft_key_cmp(n->high.b, n->high.len, key->b, key->len) > 0);
 }
 
 /*
@@ -36,13 +38,20 @@ static void toggle(u32 i)
 	if (inserted[i]) {
 		pbft_interval_remove(&tree, &node[i]);
 	} else {
-		random_key(&node[i].low);
-		random_key(&node[i].high);
+		random_key(&low[i]);
+		random_key(&high[i]);
 		if (random() % 8)
-			memcpy(node[i].high.b, node[i].low.b, 2);
+			memcpy(high[i].b, low[i].b, 2);
+		node[i].low = (struct pbft_bound){ low[i].b, low[i].len };
+		node[i].high = (struct pbft_bound){ random() % 64 ? high[i].b : NULL, high[i].len };
 		pbft_interval_insert(&tree, &node[i]);
 	}
 	inserted[i] = !inserted[i];
+}
+
+static void add_to_set(struct pbft_interval *n, void *set)
+{
+	*(u64 *)set += BIT_ULL(n - node);
 }
 
 static void test_random(void)
@@ -52,18 +61,20 @@ static void test_random(void)
 	for (u32 step = 0; step < STEPS; step++) {
 		const struct pbft_interval *found;
 		struct pbft_leaf_key key;
-		bool exists = false;
+		u64 exists = 0, visited = 0;
 
 		toggle(random() % FEW);
 		random_key(&key);
 		found = pbft_interval_find(tree, key.b, key.len);
 		for (u32 i = 0; i < FEW; i++)
-			exists |= inserted[i] && contains(&node[i], &key);
-		wrong += found ? !inserted[found - node] || !contains(found, &key) : exists;
-		hits += exists;
+			exists |= (u64)(inserted[i] && contains(&node[i], &key)) << i;
+		pbft_interval_visit(tree, key.b, key.len, add_to_set, &visited);
+		wrong += visited != exists;
+		wrong += found ? !inserted[found - node] || !contains(found, &key) : !!exists;
+		hits += !!exists;
 	}
 	ok(!wrong && hits && hits < STEPS,
-	   "the tree finds an interval exactly if one contains the key (%u of %u keys)",
+	   "the tree finds exactly the intervals that contain the key (%u of %u keys)",
 	   hits, STEPS);
 	for (u32 i = 0; i < FEW; i++)
 		if (inserted[i])
@@ -81,8 +92,8 @@ static u32 height(const struct pbft_interval *n)
 static void test_equal_intervals(void)
 {
 	for (u32 i = 0; i < NODES; i++) {
-		node[i].low = (struct pbft_leaf_key){ .b = "a", .len = 1 };
-		node[i].high = (struct pbft_leaf_key){ .b = "b", .len = 1 };
+		node[i].low = (struct pbft_bound){ (const u8 *)"a", 1 };
+		node[i].high = (struct pbft_bound){ (const u8 *)"b", 1 };
 		pbft_interval_insert(&tree, &node[i]);
 	}
 	ok(height(tree) < 100, "%u equal intervals make a tree of height %u", NODES, height(tree));

@@ -3,11 +3,16 @@
  * The interval tree is a treap, ordered by the lower bounds. A node's priority is a hash of its
  * address, so that the shape of the tree does not depend on the ranges that clients choose.
  */
+#include <linux/kernel.h>
+#include <string.h>
+
 #include "interval_tree.h"
 
-static int compare(const struct pbft_leaf_key *bound, const void *key, u32 klen)
+static int compare(const struct pbft_bound *bound, const void *key, u32 klen)
 {
-	return pbft_key_cmp(bound->b, bound->len, key, klen);
+	if (!bound->b || !key)
+		return !bound->b - !key;
+	return memcmp(bound->b, key, min(bound->len, klen)) ?: (bound->len > klen) - (bound->len < klen);
 }
 
 /* Does @a sort after @b? Addresses break ties, because many nodes may have the same lower bound. */
@@ -29,7 +34,7 @@ static void update_subtree_high(struct pbft_interval *node)
 {
 	node->subtree_high = &node->high;
 	for (u32 i = 0; i < 2; i++) {
-		const struct pbft_leaf_key *high = node->child[i] ? node->child[i]->subtree_high : NULL;
+		const struct pbft_bound *high = node->child[i] ? node->child[i]->subtree_high : NULL;
 
 		if (high && compare(node->subtree_high, high->b, high->len) < 0)
 			node->subtree_high = high;
@@ -90,4 +95,23 @@ struct pbft_interval *pbft_interval_find(struct pbft_interval *tree, const void 
 		tree = left && compare(left->subtree_high, key, klen) > 0 ? left : tree->child[1];
 	}
 	return tree;
+}
+
+void pbft_interval_visit(struct pbft_interval *tree, const void *key, u32 klen,
+			 void (*fn)(struct pbft_interval *node, void *arg), void *arg)
+{
+	for (; tree && compare(tree->subtree_high, key, klen) > 0; tree = tree->child[1]) {
+		pbft_interval_visit(tree->child[0], key, klen, fn, arg);
+		if (compare(&tree->low, key, klen) > 0)
+			return;
+		if (compare(&tree->high, key, klen) > 0)
+			fn(tree, arg);
+	}
+}
+
+struct pbft_bound pbft_interval_lowest(const struct pbft_interval *tree)
+{
+	while (tree->child[0])
+		tree = tree->child[0];
+	return tree->low;
 }
