@@ -12,6 +12,7 @@
  * key range, the poll waits for the first event that is. The reply then extends to the end of that
  * event's batch.
  */
+#include "apply/cluster_version.h"
 #include "mvcc.h"
 
 /*
@@ -247,6 +248,17 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 }
 
 /*
+ * Is there no room for a request of the largest size, or in a small store for a quarter of the
+ * limit? Until the voters have agreed on a limit it is local, and must not affect a result.
+ */
+static bool is_full(const struct pbft_store *st)
+{
+	const u64 request = min_t(u64, PBFT_MVCC_REQUEST_MAX, st->limit / 4);
+
+	return st->apply->limit_replicated && st->used + st->results + request > st->limit;
+}
+
+/*
  * Return the current revision, the compacted revision and the store's size. If the request names a
  * watch's start revision that is unavailable, also return the revision to resume from.
  */
@@ -254,8 +266,11 @@ int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
 {
 	const u64 start = mvcc_get(r, 8);
 	u64 resume = m->meta.compacted;
-	int ret = 0;
+	u32 version;
+	int ret = pbft_store_enabled_version(m->op->st, NULL, &version);
 
+	if (ret)
+		return ret;
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
 	if (start && start != m->meta.compacted)
@@ -264,5 +279,7 @@ int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
 	mvcc_put(m->out, m->meta.compacted, 8);
 	mvcc_put(m->out, m->op->st->used, 8);
 	mvcc_put(m->out, ret ? resume : 0, 8);
+	if (version >= 3)
+		mvcc_put(m->out, is_full(m->op->st), 1);
 	return min(ret, 0);
 }
