@@ -52,6 +52,14 @@ u64 pbft_client_silent(const struct pbft_client *c)
 	return silent;
 }
 
+bool pbft_client_ignored(const struct pbft_client *c)
+{
+	const u64 all = c ? pbft_all_voters(&c->voters) : 0;
+
+	return c && pbft_client_silent(c) == all && !c->transport->other_encrypt && c->transport->follow &&
+	       pbft_is_quorum(&c->voters, c->transport->follow->ask.reached & all);
+}
+
 static void explain_timeout(const struct pbft_client *c, FILE *f)
 {
 	u64 silent = pbft_client_silent(c);

@@ -130,6 +130,11 @@ const char *pbft_client_explain(struct pbft_client *client, int err);
  * its HELLO messages unanswered for half of the cluster's Timeout.
  */
 uint64_t pbft_client_silent(const struct pbft_client *client);
+/*
+ * Are all replicas silent, although a quorum of their daemons answers by TCP? That is how a revoked
+ * key looks, and also a firewall that drops UDP. It is known only while an operation is overdue.
+ */
+bool pbft_client_ignored(const struct pbft_client *client);
 
 /*
  * A completion callback may submit operations and open and close clients. It must not block:

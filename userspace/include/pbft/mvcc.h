@@ -178,6 +178,7 @@ struct pbft_mvcc_response {
 	uint32_t type;		/* the request's enum pbft_mvcc_type */
 	bool succeeded;		/* TXN: the comparisons held */
 	bool more;		/* RANGE: more keys match than the limit allows */
+	bool full;		/* STATUS: the store has no room for a large request */
 	int64_t revision;	/* the store's revision after this request */
 	/*
 	 * RANGE: the number of keys in the range, before filters and limit. DELETE: the number of
@@ -249,6 +250,21 @@ int pbft_mvcc_submit(struct pbft_mvcc *mvcc, const struct pbft_mvcc_request *req
 int pbft_mvcc_call(struct pbft_mvcc *mvcc, const struct pbft_mvcc_request *request,
 		   uint64_t timeout, struct pbft_mvcc_response **response);
 
+/*
+ * Decides whether a response that needs further reads may grow now. @arg is that of the request's
+ * callback. If @complete is set, the whole response takes @bytes. Otherwise it has taken @bytes so
+ * far, and the function is called again. Return 0 to go on, -EAGAIN to wait for
+ * pbft_mvcc_readmit(), or another error to end the request with, although it may have executed.
+ */
+typedef int (*pbft_mvcc_admit_fn)(void *arg, size_t bytes, bool complete);
+
+/* Like pbft_mvcc_submit(), but let @admit pace the reading of a large response. */
+int pbft_mvcc_submit_paced(struct pbft_mvcc *mvcc, const struct pbft_mvcc_request *request,
+			   uint64_t timeout, pbft_mvcc_admit_fn admit, pbft_mvcc_done_fn done,
+			   void *arg);
+/* Make the next pbft_mvcc_poll() ask again for each response that waits. */
+void pbft_mvcc_readmit(struct pbft_mvcc *mvcc);
+
 /* ---- watches ------------------------------------------------------------------------ */
 
 struct pbft_mvcc_event {
@@ -269,7 +285,7 @@ struct pbft_mvcc_update {
 	 * events have been delivered.
 	 */
 	int64_t revision;
-	/* After the error PBFT_MVCC_COMPACTED, the oldest revision that can be watched. */
+	/* With @created or PBFT_MVCC_COMPACTED, the oldest revision that can be watched, or 0. */
 	int64_t compacted;
 	/* The events, in order. Those of one revision are never split over two updates. */
 	const struct pbft_mvcc_event *events;

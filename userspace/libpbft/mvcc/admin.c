@@ -7,18 +7,13 @@ static int send_from(struct mvcc_call *c, struct pbft_slice from);
 static void add_listed(struct mvcc_call *c, struct pbft_slice name)
 {
 	struct pbft_mvcc_response *res = &c->response;
-	struct pbft_mvcc_kv *kvs;
 	u64 id = 0;
 	s64 *ids;
 
 	if (c->rq.type == PBFT_MVCC_LEASE) {
-		kvs = mvcc_grow(&c->arena, res->kvs, res->n_kvs, sizeof(*kvs));
-		if (kvs) {
-			res->kvs = kvs;
-			kvs[res->n_kvs++] = (struct pbft_mvcc_kv){
-				.key = mvcc_copy(&c->arena, name), .value = { "", 0 }, .lease = res->lease,
-			};
-		}
+		mvcc_append_version(&c->arena, res, (struct pbft_mvcc_kv){
+			.key = name, .value = { "", 0 }, .lease = res->lease,
+		});
 		return;
 	}
 	for (size_t i = 0; i < name.len; i++)
@@ -35,16 +30,22 @@ static int decode_list(struct mvcc_call *c, struct mvcc_reader *r)
 {
 	const bool more = mvcc_get(r, 1);
 	struct pbft_slice name = { "", 0 };
-	u8 after[MVCC_BOUND_MAX] = { 0 };
 
 	while (r->left && !r->bad) {
 		name = mvcc_get_string(r);
 		add_listed(c, name);
 	}
-	if (!more || r->bad || name.len >= sizeof(after))
+	if (!more || r->bad || !name.len || name.len >= MVCC_BOUND_MAX)
 		return more ? -EBADMSG : 0;
-	memcpy(after, name.data, name.len);
-	return send_from(c, (struct pbft_slice){ after, name.len + 1 }) ?: 1;
+	/* The copy ends with a zero byte, which makes it the next possible name. */
+	c->list_from = (struct pbft_slice){ mvcc_copy(&c->arena, name).data, name.len + 1 };
+	return 1;
+}
+
+static void continue_list(struct mvcc_call *c)
+{
+	if (mvcc_call_may_grow(c, false, continue_list) && send_from(c, c->list_from))
+		mvcc_call_finish(c, -ENOMEM);
 }
 
 static int decode(struct mvcc_call *c, struct mvcc_reader *r)
@@ -60,6 +61,8 @@ static int decode(struct mvcc_call *c, struct mvcc_reader *r)
 	} else if (type == PBFT_MVCC_STATUS) {
 		res->compacted = mvcc_get(r, 8);
 		res->bytes = mvcc_get(r, 8);
+		mvcc_get(r, 8);		/* where a watch can resume */
+		res->full = r->left && mvcc_get(r, 1);
 	}
 	if (type == PBFT_MVCC_LEASES || (type == PBFT_MVCC_LEASE && c->rq.flags))
 		return decode_list(c, r);
@@ -75,12 +78,14 @@ static void answered(struct mvcc_task *t, void *arg, int err, struct mvcc_reader
 		mvcc_call_restart(c);
 	else if (more <= 0 || c->arena.err)
 		mvcc_call_finish(c, err ?: c->arena.err ?: more);
+	else
+		continue_list(c);
 }
 
 static int send_from(struct mvcc_call *c, struct pbft_slice from)
 {
 	const struct pbft_mvcc_request *rq = &c->rq;
-	enum mvcc_mode way = MVCC_READ;
+	enum mvcc_mode way = from.len ? MVCC_BULK : MVCC_READ;
 	struct pbft_kv_writer w = MVCC_FIELDS;
 
 	switch (rq->type) {

@@ -49,6 +49,7 @@ static void end_request(struct mvcc_call *c)
 	release_slot(c);
 	mvcc_task_end(&c->task);
 	mvcc_arena_free(&c->request_arena);
+	mvcc_arena_free(&c->candidates);
 	free(c->encoded.out);
 }
 
@@ -175,6 +176,7 @@ void mvcc_call_restart(struct mvcc_call *c)
 {
 	mvcc_task_cancel(&c->task);
 	mvcc_arena_free(&c->arena);
+	mvcc_arena_free(&c->candidates);
 	c->response = (struct pbft_mvcc_response){ .type = c->rq.type };
 	c->fetch = (struct mvcc_fetch){ 0 };
 	c->n_pages = 0;
@@ -185,7 +187,33 @@ void mvcc_call_restart(struct mvcc_call *c)
 		mvcc_call_finish(c, -ENOMEM);
 }
 
-/* Fail the call if it has timed out or the client is closing. Otherwise start its upload. */
+bool mvcc_call_may_grow(struct mvcc_call *c, bool complete, void (*resume)(struct mvcc_call *c))
+{
+	const size_t bytes = c->arena.total + c->candidates.total + c->fetch.bytes;
+	const int err = c->fetch.bytes > c->arena.limit ? -EFBIG :
+			c->admit ? c->admit(c->arg, bytes, complete) : 0;
+
+	c->resume = err == -EAGAIN ? resume : NULL;
+	if (c->resume)
+		list_move_tail(&c->waiting, &c->task.m->wait_to_grow);
+	else if (err)
+		mvcc_call_finish(c, err);
+	return !err;
+}
+
+void pbft_mvcc_readmit(struct pbft_mvcc *m)
+{
+	while (m && !list_empty(&m->wait_to_grow)) {
+		struct mvcc_call *c = list_first_entry(&m->wait_to_grow, struct mvcc_call, waiting);
+
+		list_del(&c->waiting);
+		/* Timers run in the order of this list, so the longest-waiting call asks first. */
+		list_move_tail(&c->task.node, &m->tasks);
+		mvcc_task_set_timer(&c->task, 0);
+	}
+}
+
+/* Fail the call if it has timed out or the client is closing. Otherwise its wait has ended. */
 static void call_timer(struct mvcc_task *t, u64 now)
 {
 	struct mvcc_call *c = to_call(t);
@@ -195,7 +223,10 @@ static void call_timer(struct mvcc_task *t, u64 now)
 		return;
 	}
 	mvcc_task_set_timer(t, c->expires ?: U64_MAX);
-	mvcc_call_restart(c);
+	if (c->resume)
+		c->resume(c);
+	else
+		mvcc_call_restart(c);
 }
 
 static int prepare(struct mvcc_call *c)
@@ -226,7 +257,7 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 	*c = (struct mvcc_call){
 		.response.type = rq->type, .arena.limit = m->memory_limit,
 		.request_arena.limit = SIZE_MAX, .rq = *rq, .expires = expires_at(now_ns(), timeout),
-		.done = done, .arg = arg, .slot = -1,
+		.done = done, .arg = arg, .slot = -1, .candidates.limit = m->memory_limit,
 	};
 	/*
 	 * After fork(), both processes have a copy of a call that is still queued, and only one may
@@ -246,12 +277,21 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 	return 0;
 }
 
+int pbft_mvcc_submit_paced(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 timeout,
+			   pbft_mvcc_admit_fn admit, pbft_mvcc_done_fn done, void *arg)
+{
+	struct mvcc_call *c;
+	const int err = mvcc_call_start(&c, m, rq, timeout, done, arg);
+
+	if (!err)
+		c->admit = admit;
+	return err;
+}
+
 int pbft_mvcc_submit(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 timeout,
 		     pbft_mvcc_done_fn done, void *arg)
 {
-	struct mvcc_call *c;
-
-	return mvcc_call_start(&c, m, rq, timeout, done, arg);
+	return pbft_mvcc_submit_paced(m, rq, timeout, NULL, done, arg);
 }
 
 /* ---- synchronous calls ---------------------------------------------------------------------- */

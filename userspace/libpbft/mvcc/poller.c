@@ -4,7 +4,21 @@
  * inside a revision, and fetches large values. A quorum agrees on each result, so Byzantine
  * replicas can neither forge, drop nor reorder events.
  */
-#include "priv.h"
+#include "watch.h"
+
+#define PAUSE_MIN	(20 * NSEC_PER_MSEC)
+#define PAUSE_MAX	(250 * NSEC_PER_MSEC)
+/*
+ * Only previous versions make a revision much larger than a request. A shared poller stops asking
+ * for them after so many replies, so that only the watches that need them wait for them.
+ */
+#define SHARED_REPLIES	8
+/*
+ * A poll spans the keys between its watches too. After so many pages in a row with only those, polls
+ * pause, so that each such write does not cost a poll.
+ */
+#define UNWATCHED_PAGES	16
+#define UNWATCHED_PAUSE	(10 * NSEC_PER_MSEC)
 
 static mvcc_reply_fn page_arrived;
 
@@ -13,13 +27,25 @@ static struct mvcc_poller *to_poller(struct mvcc_task *t)
 	return container_of(t, struct mvcc_poller, task);
 }
 
-void mvcc_poller_stop(struct mvcc_poller *f)
+static void stop(struct mvcc_poller *f)
 {
-	if (!f->active)
-		return;
-	f->active = false;
+	f->state = MVCC_POLLER_FREE;
 	mvcc_task_end(&f->task);
 	mvcc_arena_free(&f->arena);
+}
+
+static void finish(struct mvcc_poller *f, int err, u64 resume)
+{
+	if (err)
+		mvcc_watches_fail(f, err, resume);
+	stop(f);
+}
+
+static u32 flags_to_send(const struct mvcc_poller *f)
+{
+	const bool brief = f->kind < MVCC_POLL_PREVIOUS && f->replies >= SHARED_REPLIES;
+
+	return (f->flags & ~(brief ? PBFT_MVCC_PREV_KV : 0)) | (f->at.index ? MVCC_NO_WAIT : 0);
 }
 
 /*
@@ -31,33 +57,45 @@ static void poll_events(struct mvcc_poller *f)
 	const bool rest = f->at.index;
 	struct pbft_kv_writer w = MVCC_FIELDS;
 
-	mvcc_put(&w, f->flags | (rest ? MVCC_NO_WAIT : 0), 1);
+	mvcc_put(&w, flags_to_send(f), 1);
 	mvcc_put_pos(&w, f->at);
 	mvcc_put(&w, rest ? f->at.rev : f->through, 8);
 	mvcc_put(&w, rest ? 0 : f->task.m->client->batch, 8);
-	mvcc_put_range(&w, f->range.key, f->range.end);
+	mvcc_put_range(&w, f->span.range.key, f->span.range.end);
 	f->sent_at = now_ns();
-	if (mvcc_send(&f->task, MVCC_POLL, MVCC_OP_EVENTS, &w, page_arrived, NULL))
-		mvcc_watches_deliver(f, -ENOMEM, 0);
+	if (mvcc_send(&f->task, f->kind ? MVCC_BULK : MVCC_POLL, MVCC_OP_EVENTS, &w, page_arrived, NULL))
+		finish(f, -ENOMEM, 0);
+}
+
+/* A value that nobody watches is not kept. If a watch comes to need it, it is fetched again. */
+static void keep_version(struct mvcc_poller *f, struct pbft_mvcc_kv *kv, bool watched)
+{
+	if (!watched && kv->value.len)
+		kv->value.data = NULL;
+	mvcc_keep_version(&f->arena, kv);
 }
 
 static void decode_event(struct mvcc_poller *f, struct mvcc_reader *r)
 {
-	struct pbft_mvcc_event *events = mvcc_grow(&f->arena, f->events, f->n_events, sizeof(*events));
+	struct mvcc_page_event *events = mvcc_grow(&f->arena, f->events, f->n_events, sizeof(*events));
 	struct pbft_mvcc_event e = { .prev = { .key = { "", 0 }, .value = { "", 0 } } };
+	bool watched;
 
 	if (!events)
 		return;
 	mvcc_get_version(r, &e.kv);
-	mvcc_keep_version(&f->arena, &e.kv);
+	watched = pbft_interval_find(f->task.m->watches->index, e.kv.key.data, e.kv.key.len);
+	f->watched |= watched;
+	keep_version(f, &e.kv, watched);
 	if (mvcc_get(r, 1)) {
 		mvcc_get_version(r, &e.prev);
-		mvcc_keep_version(&f->arena, &e.prev);
+		keep_version(f, &e.prev, watched);
 		e.prev.key = e.kv.key;
 	}
 	f->events = events;
-	if ((e.kv.value.data && e.prev.value.data) || !mvcc_watches_skip(f, e.kv.key))
-		f->events[f->n_events++] = e;
+	f->events[f->n_events++] = (struct mvcc_page_event){
+		.e = e, .prev_unknown = !(flags_to_send(f) & PBFT_MVCC_PREV_KV) && e.kv.version != 1,
+	};
 }
 
 /*
@@ -67,7 +105,44 @@ static void decode_event(struct mvcc_poller *f, struct mvcc_reader *r)
  */
 static void values_fetched(struct mvcc_task *t, int err)
 {
-	mvcc_watches_deliver(to_poller(t), err, to_poller(t)->at.rev);
+	struct mvcc_poller *f = to_poller(t);
+
+	finish(f, err ?: f->fetch.count ? mvcc_watches_deliver(f) : 0, f->at.rev);
+}
+
+/* Serve the watches that need no large value first, so that they do not wait for the others. */
+static void deliver(struct mvcc_poller *f)
+{
+	f->state = MVCC_POLLER_HAS_PAGE;
+	if (mvcc_watches_deliver(f)) {
+		finish(f, -ENOMEM, 0);
+		return;
+	}
+	for (size_t i = 0; i < f->n_events; i++) {
+		if (f->events[i].fetch_value)
+			mvcc_fetch_add(&f->fetch, &f->arena, &f->events[i].e.kv);
+		if (f->events[i].fetch_prev)
+			mvcc_fetch_add(&f->fetch, &f->arena, &f->events[i].e.prev);
+	}
+	if (f->fetch.bytes > f->arena.limit)
+		finish(f, -EFBIG, 0);
+	else
+		mvcc_fetch_start(&f->fetch, &f->task, &f->arena, values_fetched);
+}
+
+/*
+ * Back off if a long poll has returned at once without events. That happens when the poll is
+ * executed as an ordered request, so repeating it without a pause would fill the replicated log.
+ */
+static void update_pause(const struct mvcc_poller *f, bool more)
+{
+	struct mvcc_watches *ws = f->task.m->watches;
+	const bool idle = !f->n_events && !more && !(f->flags & MVCC_NO_WAIT) &&
+			  now_ns() - f->sent_at < f->task.m->client->cluster->cfg.t_base / 4;
+
+	ws->pause = idle ? min(max(2 * ws->pause, PAUSE_MIN), PAUSE_MAX) : 0;
+	if (f->kind == MVCC_POLL_CURRENT)
+		ws->unwatched = f->n_events && !f->watched && !more ? ws->unwatched + 1 : 0;
 }
 
 static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
@@ -79,10 +154,14 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	if (err) {
 		const u64 resume = mvcc_get(r, 8);
 
-		/* Older history is compacted, so later watches must start at @resume or after. */
+		/*
+		 * Older history is compacted, so later watches must start at @resume or after. If
+		 * that is not above the revision that we polled from, the cluster lacks a revision
+		 * that this client has seen, so it must have been restored from a backup.
+		 */
 		if (err == PBFT_MVCC_COMPACTED)
-			t->m->revision = max(t->m->revision, resume);
-		mvcc_watches_deliver(f, err, resume);
+			t->m->revision = resume <= f->after ? resume : max(t->m->revision, resume);
+		finish(f, err, resume);
 		return;
 	}
 	end = mvcc_get_pos(r);
@@ -90,44 +169,54 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	while (r->left && !r->bad && !f->arena.err)
 		decode_event(f, r);
 	if (f->arena.err || r->bad || mvcc_before(end, f->at)) {
-		mvcc_watches_deliver(f, f->arena.err ?: -EBADMSG, 0);
+		finish(f, f->arena.err ?: -EBADMSG, 0);
 		return;
 	}
+	f->replies++;
 	f->at = end;
+	t->m->revision = max(t->m->revision, end.rev - !end.index);
 	if (end.index) {
 		poll_events(f);
 		return;
 	}
-	f->idle = !f->n_events && f->newest_watch == U64_MAX && !more &&
-		  !(f->flags & MVCC_NO_WAIT) &&
-		  now_ns() - f->sent_at < t->m->client->cluster->cfg.t_base / 4;
-	for (size_t i = 0; i < f->n_events; i++) {
-		mvcc_fetch_add(&f->fetch, &f->arena, &f->events[i].kv);
-		mvcc_fetch_add(&f->fetch, &f->arena, &f->events[i].prev);
-	}
-	mvcc_fetch_start(&f->fetch, t, &f->arena, values_fetched);
+	update_pause(f, more);
+	deliver(f);
 }
 
 static void poller_timer(struct mvcc_task *t, u64 now)
 {
+	struct mvcc_poller *f = to_poller(t);
+
+	f->through = max(f->through, t->m->revision);
 	if (t->m->closing)
-		mvcc_poller_stop(to_poller(t));
+		stop(f);
 	else
-		poll_events(to_poller(t));
+		poll_events(f);
 }
 
-void mvcc_poller_start(struct mvcc_poller *f, struct pbft_mvcc *m, u64 not_before)
+static u64 pause_before(const struct mvcc_poller *f, const struct mvcc_watches *ws)
 {
-	f->active = true;
+	if (f->flags & MVCC_NO_WAIT)
+		return 0;
+	if (ws->unwatched >= UNWATCHED_PAGES)
+		return UNWATCHED_PAUSE;
+	return f->after == f->through ? ws->pause : 0;
+}
+
+void mvcc_poller_start(struct mvcc_poller *f, struct pbft_mvcc *m, u64 now)
+{
+	const u64 pause = pause_before(f, m->watches);
+
+	f->state = MVCC_POLLER_READS;
 	f->at = (struct mvcc_pos){ f->after + 1, 0 };
-	f->idle = false;
-	f->newest_watch = U64_MAX;
+	f->replies = 0;
+	f->watched = false;
 	f->arena = (struct mvcc_arena){ .limit = m->memory_limit };
 	f->n_events = 0;
 	f->fetch = (struct mvcc_fetch){ 0 };
 	mvcc_task_start(&f->task, m, poller_timer);
-	if (not_before)
-		mvcc_task_set_timer(&f->task, not_before);
+	if (pause)
+		mvcc_task_set_timer(&f->task, now + pause);
 	else
 		poll_events(f);
 }

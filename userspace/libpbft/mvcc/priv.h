@@ -24,11 +24,14 @@ enum mvcc_mode {
 	MVCC_RENEWAL,
 	MVCC_ORDERED,
 	MVCC_READ,
+	MVCC_BULK,		/* a read that continues a list, a large value or old events */
 	MVCC_POLL,		/* a long poll: a read that waits for a change */
 	MVCC_MODES,
 };
 
 #define MVCC_POLLS	4	/* maximum number of long polls in flight */
+/* Large values are fetched in portions of about this size, where not all are needed at once. */
+#define MVCC_PORTION	(2u << 20)
 
 struct mvcc_task {
 	struct pbft_mvcc *m;
@@ -56,6 +59,7 @@ struct pbft_mvcc {
 	u32 in_flight[MVCC_MODES];
 	bool blocked;		/* @client cannot take another operation for now */
 	struct list_head tasks;
+	struct list_head dormant;	/* tasks that only need to be ended at the close */
 	u64 timer_at;		/* lower bound on the expiry times of the timers in @tasks */
 	int called;		/* number of user callbacks that have run during this poll */
 	bool polling, closing;
@@ -63,6 +67,7 @@ struct pbft_mvcc {
 
 	struct mvcc_call *uploading[MVCC_UPLOADS];
 	struct list_head wait_to_upload;
+	struct list_head wait_to_grow;
 
 	struct mvcc_watches *watches;	/* NULL until the first watch is opened */
 };
@@ -118,11 +123,13 @@ void mvcc_arena_free(struct mvcc_arena *a);
 void mvcc_get_version(struct mvcc_reader *r, struct pbft_mvcc_kv *kv);
 /* Copy the key of @kv, and its value if present, from the reply's buffer into the arena @a. */
 void mvcc_keep_version(struct mvcc_arena *a, struct pbft_mvcc_kv *kv);
+/* Append a copy of @kv to the keys of @res. A failure is stored in a->err. */
+void mvcc_append_version(struct mvcc_arena *a, struct pbft_mvcc_response *res, struct pbft_mvcc_kv kv);
 
 /* The state of fetching the values that were too large to be in a result. It starts zeroed. */
 struct mvcc_fetch {
 	struct pbft_mvcc_kv **missing;
-	size_t count;
+	size_t count, bytes;
 	size_t next, offset;	/* index in @missing and offset of the next piece to request */
 	u32 in_flight;
 	struct mvcc_arena *arena;
@@ -164,7 +171,15 @@ struct mvcc_pages {
 	struct mvcc_pos at;
 	struct pbft_slice next;	/* where the next page begins; NULL: the range is complete */
 	u64 counted;
+	u64 requested;		/* number of pages after the first */
+	size_t comparable;	/* so many of the response's first keys can be sorted */
+	size_t kept;		/* bytes that the candidates took after the last selection */
 };
+
+/* Sort the keys of a complete range, and apply its limit (sort.c). */
+void mvcc_sort_and_limit(const struct mvcc_pages *p);
+/* Drop the keys that cannot be within the limit, and copy the others to the arena @to. */
+void mvcc_select(struct mvcc_pages *p, struct mvcc_arena *to);
 
 struct mvcc_call {
 	/* Must be first, because pbft_mvcc_response_free() casts it to struct mvcc_call. */
@@ -172,6 +187,7 @@ struct mvcc_call {
 	struct mvcc_task task;
 	struct mvcc_arena arena;	/* holds the response's data */
 	struct mvcc_arena request_arena;
+	struct mvcc_arena candidates;	/* keys of a sorted range that may yet miss its limit */
 	struct pbft_mvcc_request rq;
 	struct pbft_kv_writer encoded;
 	bool writes;
@@ -179,14 +195,18 @@ struct mvcc_call {
 	pbft_mvcc_done_fn done;
 	void *arg;
 
-	struct list_head waiting;	/* in m->wait_to_upload */
+	struct list_head waiting;	/* in m->wait_to_upload or m->wait_to_grow */
 	int slot;			/* this call's index in m->uploading, or -1 */
 	size_t uploaded;		/* bytes of @encoded that are queued or sent */
+
+	pbft_mvcc_admit_fn admit;
+	void (*resume)(struct mvcc_call *c);	/* set while the call waits for @admit */
 
 	/* If set, only the keys for which this returns true go into the response. */
 	bool (*filter)(const struct pbft_mvcc_request *rq, const struct pbft_mvcc_kv *kv);
 	struct mvcc_pages *pages;
 	size_t n_pages, pages_done;
+	struct pbft_slice list_from;	/* where a list of leases or of their keys continues */
 	struct mvcc_fetch fetch;
 };
 
@@ -195,9 +215,14 @@ static inline struct mvcc_call *to_call(struct mvcc_task *t)
 	return container_of(t, struct mvcc_call, task);
 }
 
-/* Send the request again from its start. This and the next two functions may free @c. */
+/* Send the request again from its start. This and the next three functions may free @c. */
 void mvcc_call_restart(struct mvcc_call *c);
 void mvcc_call_finish(struct mvcc_call *c, int err);
+/*
+ * Ask whether the response may grow by the values of c->fetch, and further unless it is then
+ * @complete. If not, either @resume is called later or the call has ended.
+ */
+bool mvcc_call_may_grow(struct mvcc_call *c, bool complete, void (*resume)(struct mvcc_call *c));
 /*
  * Decode the result of a RANGE, PUT, DELETE or TXN, fetch any remaining pages and large values, and
  * finish the call.
@@ -216,92 +241,5 @@ void mvcc_call_abandon(struct mvcc_call *c);
  * (admin.c). Return 0 or -ENOMEM.
  */
 int mvcc_admin_send(struct mvcc_call *c);
-
-/* ---- watches (watch.c, poller.c) -------------------------------------------------------- */
-
-struct mvcc_bound {
-	u8 b[MVCC_BOUND_MAX + 1];
-	size_t len;
-};
-
-struct pbft_mvcc_watch {
-	struct mvcc_task task;	/* sends the read that creates the watch */
-	struct list_head node;	/* in watches->list, once the watch is created */
-	struct mvcc_bound key, end;
-	/*
-	 * The range of watched keys. It points into @key and @end, and has an explicit end even for
-	 * a single key.
-	 */
-	struct mvcc_range range;
-	u32 flags;
-	u64 number;		/* watches are numbered in the order of their creation */
-	u64 start;
-	/*
-	 * The first revision that has not been delivered to @fn yet, or 0 until the watch is
-	 * created.
-	 */
-	u64 next;
-	/*
-	 * When the watch reaches this revision, call @fn even if there are no events, so that the
-	 * program learns of the progress. Set by pbft_mvcc_watch_sync().
-	 */
-	u64 sync;
-	bool paused, ended, closed;
-	pbft_mvcc_watch_fn fn;
-	void *arg;
-};
-
-/*
- * A poller fetches one page of events from the cluster, on behalf of any number of watches. It
- * sends one long poll, and then the reads that complete the page.
- */
-struct mvcc_poller {
-	struct mvcc_task task;
-	bool active;
-	struct mvcc_bound key, end;
-	struct mvcc_range range;
-	u32 flags;
-	u64 after;		/* this poll fetches the events after this revision */
-	/* Replicas answer this poll only once they have reached this revision. */
-	u64 through;
-	struct mvcc_pos at;	/* history position up to which events have arrived */
-	u64 sent_at;
-	/*
-	 * A poll discards the events that match no watch. A watch that is created afterwards might
-	 * need the discarded events, so it must not use this poll. This is the @number of the
-	 * newest watch that may use the poll, or U64_MAX if nothing has been discarded.
-	 */
-	u64 newest_watch;
-	bool idle;		/* the long poll returned at once, and without events */
-	struct mvcc_arena arena;
-	struct pbft_mvcc_event *events;
-	size_t n_events;
-	struct mvcc_fetch fetch;
-};
-
-struct mvcc_watches {
-	/* This task's timer starts a long poll for any watch that is not covered by one yet. */
-	struct mvcc_task task;
-	struct list_head list;
-	struct mvcc_poller poller[MVCC_POLLS];
-	u64 created;		/* number of watches created so far */
-	/* Delay before the next long poll. It grows while polls return at once without events. */
-	u64 pause;
-	bool delivering;	/* callbacks are running, so closed watches are freed later */
-};
-
-/*
- * Start polling for the events that @f describes, at the time @not_before, or at once if it is 0.
- */
-void mvcc_poller_start(struct mvcc_poller *f, struct pbft_mvcc *m, u64 not_before);
-/*
- * Give the watches the events that the long poll @f has fetched, or the error @err. The events are
- * complete up to revision f->at.rev - 1. If @err is PBFT_MVCC_COMPACTED, @resume is the oldest
- * revision that can still be watched.
- */
-void mvcc_watches_deliver(struct mvcc_poller *f, int err, u64 resume);
-/* Return true if no watch covers @key, so that @f may drop its event and not fetch its value. */
-bool mvcc_watches_skip(struct mvcc_poller *f, struct pbft_slice key);
-void mvcc_poller_stop(struct mvcc_poller *f);
 
 #endif /* PBFT_LIBPBFT_MVCC_PRIV_H */

@@ -21,10 +21,13 @@
  * them.
  */
 #define ENTRY_MIN	5
+/* A small request waits for at most so many large replies, at the replicas and on the network. */
+#define BULK_READS	4
 
 static const u32 in_flight_max[MVCC_MODES] = {
 	[MVCC_RENEWAL] = 24, [MVCC_ORDERED] = 16,
-	[MVCC_READ] = PBFT_CLIENT_READS - MVCC_POLLS, [MVCC_POLL] = MVCC_POLLS,
+	[MVCC_READ] = PBFT_CLIENT_READS - BULK_READS - MVCC_POLLS, [MVCC_BULK] = BULK_READS,
+	[MVCC_POLL] = MVCC_POLLS,
 };
 
 struct op {
@@ -317,7 +320,7 @@ static int submit_flight(struct pbft_mvcc *m, enum mvcc_mode way, struct flight 
 	int (*const submit)(struct pbft_client *c, const void *op, u32 len, u64 timeout,
 			    pbft_done_fn done, void *arg) =
 		way == MVCC_POLL ? pbft_client_long_poll :
-		way == MVCC_READ ? pbft_client_read : pbft_client_submit;
+		way == MVCC_READ || way == MVCC_BULK ? pbft_client_read : pbft_client_submit;
 	u8 buf[PBFT_OP_MAX];
 	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 
@@ -427,7 +430,9 @@ int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client)
 		INIT_LIST_HEAD(&m->queue[way]);
 	INIT_LIST_HEAD(&m->sent);
 	INIT_LIST_HEAD(&m->tasks);
+	INIT_LIST_HEAD(&m->dormant);
 	INIT_LIST_HEAD(&m->wait_to_upload);
+	INIT_LIST_HEAD(&m->wait_to_grow);
 	*mvcc = m;
 	return 0;
 }
@@ -450,8 +455,9 @@ void pbft_mvcc_close(struct pbft_mvcc *m)
 		return;
 	m->closing = true;
 	m->polling = true;
-	while (!list_empty(&m->tasks)) {
-		struct mvcc_task *t = list_first_entry(&m->tasks, struct mvcc_task, node);
+	while (!list_empty(&m->tasks) || !list_empty(&m->dormant)) {
+		struct mvcc_task *t = list_first_entry(list_empty(&m->tasks) ? &m->dormant : &m->tasks,
+						       struct mvcc_task, node);
 
 		t->timer(t, U64_MAX);
 	}

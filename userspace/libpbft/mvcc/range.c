@@ -4,12 +4,25 @@
  * client fetches the rest in further reads (pages), which all see the same state as the first read.
  * It then sorts the keys and applies the request's limit. Finally, for the keys that remain, it
  * fetches any values that were too large for a page.
+ *
+ * A sorted or filtered range with a limit keeps only the best keys so far, the candidates.
  */
 #include "priv.h"
 
 static bool is_range(const struct mvcc_pages *p)
 {
 	return p->rq->type == PBFT_MVCC_RANGE;
+}
+
+/* Is it left to us to choose which keys are within the limit? */
+static bool selects(const struct mvcc_pages *p)
+{
+	return is_range(p) && p->rq->limit > 0 && !mvcc_range_limit(p->rq);
+}
+
+static struct mvcc_arena *arena_of(struct mvcc_call *c, const struct mvcc_pages *p)
+{
+	return selects(p) && p->requested ? &c->candidates : &c->arena;
 }
 
 static bool within(s64 revision, s64 least, s64 most)
@@ -20,8 +33,6 @@ static bool within(s64 revision, s64 least, s64 most)
 static void add_version(struct mvcc_call *c, struct mvcc_pages *p, struct pbft_mvcc_kv *kv)
 {
 	const struct pbft_mvcc_request *rq = p->rq;
-	struct pbft_mvcc_response *res = p->response;
-	struct pbft_mvcc_kv *kvs;
 
 	if (is_range(p) &&
 	    !(within(kv->mod_revision, rq->min_mod_revision, rq->max_mod_revision) &&
@@ -29,30 +40,25 @@ static void add_version(struct mvcc_call *c, struct mvcc_pages *p, struct pbft_m
 		return;
 	if (c->filter && !c->filter(rq, kv))
 		return;
-	kvs = mvcc_grow(&c->arena, res->kvs, res->n_kvs, sizeof(*kvs));
-	if (!kvs)
-		return;
 	if (mvcc_range_flags(rq) & PBFT_MVCC_KEYS_ONLY)
 		kv->value = (struct pbft_slice){ "", 0 };
-	mvcc_keep_version(&c->arena, kv);
-	res->kvs = kvs;
-	res->kvs[res->n_kvs++] = *kv;
+	mvcc_append_version(arena_of(c, p), p->response, *kv);
 }
 
 static void decode_page(struct mvcc_call *c, struct mvcc_pages *p, struct mvcc_reader *r)
 {
+	struct mvcc_arena *a = arena_of(c, p);
 	const u8 end = mvcc_get(r, 1);
 	struct pbft_mvcc_kv kv;
 
 	if (end == MVCC_PAGE_UNREAD)
 		return;
 	p->counted += mvcc_get(r, 4);
-	for (u32 listed = mvcc_get(r, 4); listed && !r->bad && !c->arena.err; listed--) {
+	for (u32 listed = mvcc_get(r, 4); listed && !r->bad && !a->err; listed--) {
 		mvcc_get_version(r, &kv);
 		add_version(c, p, &kv);
 	}
-	p->next = end == MVCC_PAGE_MORE ? mvcc_copy(&c->arena, mvcc_get_string(r)) :
-					  (struct pbft_slice){ 0 };
+	p->next = end == MVCC_PAGE_MORE ? mvcc_copy(a, mvcc_get_string(r)) : (struct pbft_slice){ 0 };
 }
 
 static void decode_first_page(struct mvcc_call *c, const struct pbft_mvcc_request *rq,
@@ -63,7 +69,9 @@ static void decode_first_page(struct mvcc_call *c, const struct pbft_mvcc_reques
 	if (!pages)
 		return;
 	c->pages = pages;
-	pages[c->n_pages] = (struct mvcc_pages){ rq, res, mvcc_get_pos(r), rq->key, 0 };
+	pages[c->n_pages] = (struct mvcc_pages){
+		.rq = rq, .response = res, .at = mvcc_get_pos(r), .next = rq->key,
+	};
 	decode_page(c, &pages[c->n_pages++], r);
 }
 
@@ -84,55 +92,6 @@ static void decode(struct mvcc_call *c, const struct pbft_mvcc_request *rq,
 			       res->responses + i, r);
 	}
 	res->revision = mvcc_get(r, 8);
-}
-
-/* ---- sorting and the limit ------------------------------------------------------------- */
-
-static int compare_numbers(s64 a, s64 b)
-{
-	return (a > b) - (a < b);
-}
-
-/* Compare two keys by the field that the request sorts by. Ties are in ascending order of key. */
-static int compare(const void *left, const void *right, void *arg)
-{
-	const struct pbft_mvcc_kv *a = left, *b = right;
-	const struct pbft_mvcc_request *rq = arg;
-	int order;
-
-	switch (rq->sort) {
-	case PBFT_MVCC_VERSION:
-		order = compare_numbers(a->version, b->version);
-		break;
-	case PBFT_MVCC_CREATE_REVISION:
-		order = compare_numbers(a->create_revision, b->create_revision);
-		break;
-	case PBFT_MVCC_MOD_REVISION:
-		order = compare_numbers(a->mod_revision, b->mod_revision);
-		break;
-	case PBFT_MVCC_VALUE:
-		order = mvcc_cmp(a->value, b->value);
-		break;
-	default:
-		order = mvcc_cmp(a->key, b->key);
-	}
-	return (rq->flags & PBFT_MVCC_DESCEND ? -order : order) ?: mvcc_cmp(a->key, b->key);
-}
-
-static void sort_and_limit(const struct mvcc_pages *p)
-{
-	const struct pbft_mvcc_request *rq = p->rq;
-	struct pbft_mvcc_response *res = p->response;
-	const u64 matching = mvcc_range_limit(rq) ? p->counted : res->n_kvs;
-
-	if (res->n_kvs && (rq->sort != PBFT_MVCC_KEY || rq->flags & PBFT_MVCC_DESCEND))
-		qsort_r(res->kvs, res->n_kvs, sizeof(*res->kvs), compare, (void *)rq);
-	res->count = p->counted;
-	res->more = rq->limit > 0 && matching > (u64)rq->limit && !(rq->flags & PBFT_MVCC_COUNT_ONLY);
-	if (res->more)
-		res->n_kvs = min_t(u64, res->n_kvs, rq->limit);
-	for (size_t i = 0; rq->flags & PBFT_MVCC_KEYS_ONLY && i < res->n_kvs; i++)
-		res->kvs[i].value = (struct pbft_slice){ "", 0 };
 }
 
 /* ---- fetching the remaining pages and large values ------------------------------------------- */
@@ -159,49 +118,130 @@ static void values_fetched(struct mvcc_task *t, int err)
 	}
 	for (const struct mvcc_pages *p = c->pages; p < c->pages + c->n_pages; p++)
 		if (is_range(p) && p->rq->sort == PBFT_MVCC_VALUE)
-			sort_and_limit(p);
+			mvcc_sort_and_limit(p);
 	mvcc_call_finish(c, 0);
 }
 
 static void fetch_values(struct mvcc_call *c)
 {
+	if (!c->fetch.count || mvcc_call_may_grow(c, true, fetch_values))
+		mvcc_fetch_start(&c->fetch, &c->task, &c->arena, values_fetched);
+}
+
+static void complete_ranges(struct mvcc_call *c)
+{
 	for (const struct mvcc_pages *p = c->pages; p < c->pages + c->n_pages; p++) {
 		if (is_range(p) && p->rq->sort != PBFT_MVCC_VALUE)
-			sort_and_limit(p);
+			mvcc_sort_and_limit(p);
 		for (size_t i = 0; i < p->response->n_kvs; i++)
 			mvcc_fetch_add(&c->fetch, &c->arena, &p->response->kvs[i]);
 	}
-	mvcc_fetch_start(&c->fetch, &c->task, &c->arena, values_fetched);
+	fetch_values(c);
 }
 
 static mvcc_reply_fn page_arrived;
+static void advance(struct mvcc_call *c);
 
-static int request_page(struct mvcc_call *c, const struct mvcc_pages *p)
+/*
+ * Pages without values are far fewer, but each value of the result then takes a read of its own.
+ * That pays once the pages have taken as many reads.
+ */
+static bool omits_values(const struct mvcc_pages *p)
 {
+	return selects(p) && p->rq->sort != PBFT_MVCC_VALUE && p->requested >= (u64)p->rq->limit;
+}
+
+static void request_page(struct mvcc_call *c)
+{
+	struct mvcc_pages *p = &c->pages[c->pages_done];
 	const u32 limit = is_range(p) ? mvcc_range_limit(p->rq) : 0;
 	const bool only_count = limit && p->response->n_kvs >= limit;
 	struct pbft_kv_writer w = MVCC_FIELDS;
 
+	if (!mvcc_call_may_grow(c, false, request_page))
+		return;
+	p->requested++;
 	mvcc_put_pos(&w, p->at);
-	mvcc_put(&w, mvcc_range_flags(p->rq) | (only_count ? PBFT_MVCC_COUNT_ONLY : 0), 1);
+	mvcc_put(&w, mvcc_range_flags(p->rq) | (only_count ? PBFT_MVCC_COUNT_ONLY : 0) |
+		     (omits_values(p) ? PBFT_MVCC_KEYS_ONLY : 0), 1);
 	mvcc_put(&w, limit && !only_count ? limit - p->response->n_kvs : 0, 4);
 	mvcc_put_range(&w, p->next, p->rq->end);
-	return mvcc_send(&c->task, MVCC_READ, MVCC_OP_PAGE, &w, page_arrived, NULL);
+	if (mvcc_send(&c->task, p->rq->end.len ? MVCC_BULK : MVCC_READ, MVCC_OP_PAGE, &w, page_arrived,
+		      NULL))
+		fail(c, -ENOMEM);
+}
+
+static void candidates_fetched(struct mvcc_task *t, int err)
+{
+	to_call(t)->fetch = (struct mvcc_fetch){ 0 };
+	if (err)
+		fail(to_call(t), err);
+	else
+		advance(to_call(t));
+}
+
+static void fetch_candidates(struct mvcc_call *c)
+{
+	if (mvcc_call_may_grow(c, false, fetch_candidates))
+		mvcc_fetch_start(&c->fetch, &c->task, &c->candidates, candidates_fetched);
+}
+
+/*
+ * Drop the candidates that have lost, whenever their memory has doubled and at the range's end. To
+ * sort by value, list the next portion of missing values in c->fetch.
+ */
+static void narrow_candidates(struct mvcc_call *c, struct mvcc_pages *p)
+{
+	struct mvcc_arena *a = &c->candidates, kept = { .limit = a->limit };
+	struct pbft_mvcc_response *res = p->response;
+
+	if (a->total > p->kept + min_t(size_t, p->kept + MVCC_PIECE, (a->limit - p->kept) / 2)) {
+		mvcc_select(p, &kept);
+		mvcc_arena_free(a);
+		*a = kept;
+		p->kept = a->total;
+	}
+	for (; p->comparable < res->n_kvs && c->fetch.bytes < MVCC_PORTION; p->comparable++)
+		if (p->rq->sort == PBFT_MVCC_VALUE)
+			mvcc_fetch_add(&c->fetch, a, &res->kvs[p->comparable]);
+	if (a->total && !a->err && !p->next.data && !c->fetch.count) {
+		mvcc_select(p, &c->arena);
+		mvcc_arena_free(a);
+	}
+}
+
+static int memory_error(const struct mvcc_call *c)
+{
+	return c->arena.err ?: c->candidates.err;
+}
+
+/* Take the next step of the first range that is incomplete. */
+static void advance(struct mvcc_call *c)
+{
+	for (; !memory_error(c) && c->pages_done < c->n_pages; c->pages_done++) {
+		struct mvcc_pages *p = &c->pages[c->pages_done];
+
+		if (selects(p))
+			narrow_candidates(c, p);
+		if (c->fetch.count || p->next.data)
+			break;
+	}
+	if (memory_error(c))
+		fail(c, memory_error(c));
+	else if (c->fetch.count)
+		fetch_candidates(c);
+	else if (c->pages_done < c->n_pages)
+		request_page(c);
+	else
+		complete_ranges(c);
 }
 
 static void continue_range(struct mvcc_call *c, const struct mvcc_reader *decoded)
 {
-	int err = c->arena.err ?: mvcc_get_done(decoded) ? 0 : -EBADMSG;
-
-	while (!err && c->pages_done < c->n_pages && !c->pages[c->pages_done].next.data)
-		c->pages_done++;
-	if (!err && c->pages_done == c->n_pages) {
-		fetch_values(c);
-		return;
-	}
-	err = err ?: request_page(c, &c->pages[c->pages_done]);
-	if (err)
-		fail(c, err);
+	if (memory_error(c) || mvcc_get_done(decoded))
+		advance(c);
+	else
+		fail(c, -EBADMSG);
 }
 
 static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)

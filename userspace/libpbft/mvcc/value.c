@@ -30,6 +30,17 @@ void mvcc_keep_version(struct mvcc_arena *a, struct pbft_mvcc_kv *kv)
 		kv->value = mvcc_copy(a, kv->value);
 }
 
+void mvcc_append_version(struct mvcc_arena *a, struct pbft_mvcc_response *res, struct pbft_mvcc_kv kv)
+{
+	struct pbft_mvcc_kv *kvs = mvcc_grow(a, res->kvs, res->n_kvs, sizeof(*kvs));
+
+	if (!kvs)
+		return;
+	mvcc_keep_version(a, &kv);
+	res->kvs = kvs;
+	res->kvs[res->n_kvs++] = kv;
+}
+
 void mvcc_fetch_add(struct mvcc_fetch *f, struct mvcc_arena *a, struct pbft_mvcc_kv *kv)
 {
 	struct pbft_mvcc_kv **missing;
@@ -41,6 +52,7 @@ void mvcc_fetch_add(struct mvcc_fetch *f, struct mvcc_arena *a, struct pbft_mvcc
 		return;
 	f->missing = missing;
 	f->missing[f->count++] = kv;
+	f->bytes += kv->value.len;
 }
 
 /* The destination of one requested piece of a value. */
@@ -72,7 +84,7 @@ static int request_piece(struct mvcc_fetch *f, struct mvcc_task *t)
 		f->next++;
 	}
 	f->in_flight++;
-	return mvcc_send(t, MVCC_READ, MVCC_OP_VALUE, &w, piece_arrived, p);
+	return mvcc_send(t, MVCC_BULK, MVCC_OP_VALUE, &w, piece_arrived, p);
 }
 
 static void continue_fetch(struct mvcc_fetch *f, struct mvcc_task *t, int err)
