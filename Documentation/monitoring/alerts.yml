@@ -81,3 +81,52 @@ groups:
         annotations:
           summary: The database of {{ $labels.job }} is nearly full.
           reason: Writes are refused at the limit. With mvcc, pbft-kv compact frees space.
+  # The gateways have a job of their own, with a name that begins with "etcd-gateway".
+  - name: pbft-etcd
+    rules:
+      - alert: PbftEtcdDown
+        expr: up{job=~"etcd-gateway.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The gateway {{ $labels.instance }} does not answer.
+          reason: The applications of its machine usually have no other.
+      - alert: PbftEtcdNoQuorum
+        expr: pbft_etcd_cluster_up == 0 and pbft_etcd_key_refused == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster does not serve the gateway {{ $labels.instance }}.
+          reason: All its calls fail. Its page /health names the silent replicas.
+      - alert: PbftEtcdKeyRefused
+        expr: pbft_etcd_key_refused == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The replicas refuse or ignore the key of the gateway {{ $labels.instance }}.
+          reason: The key is revoked or replaced, or a firewall drops UDP.
+      - alert: PbftEtcdStoreFull
+        expr: max by (job) (pbft_etcd_store_full) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: The store behind {{ $labels.job }} is full.
+          reason: Writes fail until keys are deleted and the history is compacted.
+      - alert: PbftEtcdCertificateExpires
+        expr: pbft_etcd_tls_certificate_expiry_seconds - time() < 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of the gateway {{ $labels.instance }} expires within a week.
+          reason: No client can connect afterwards. Replacing the files needs no restart.
+      - alert: PbftEtcdDropsClients
+        expr: increase(pbft_etcd_connections_refused_total[10m]) + increase(pbft_etcd_connections_evicted_total[10m]) + increase(pbft_etcd_calls_evicted_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The gateway {{ $labels.instance }} is at a limit.
+          reason: Its log names the clients and the limit.
+      - alert: PbftEtcdSlow
+        expr: histogram_quantile(0.99, rate(pbft_etcd_request_duration_seconds_bucket[5m])) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Calls of the gateway {{ $labels.instance }} take more than a second.
+          reason: Applications may lose their leases and locks.

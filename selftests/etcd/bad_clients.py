@@ -5,83 +5,15 @@ usage: bad_clients.py ENDPOINT GATEWAY_PID REPLICA_PID REPLICA_PID
 """
 import os
 import random
-import re
 import signal
-import socket
-import struct
 import sys
-from pathlib import Path
 
 import grpc
-import h2.connection
-import h2.events
 import h2.settings
 from cases import WAIT_MAX, Server, equal, pb, run, until
+from raw import PREFACE, Raw, connect, framed, metric, peak_kib, until_closed
 
-host, port = sys.argv[1].split(":")
 server = Server(sys.argv[1])
-PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"
-
-
-def connect() -> socket.socket:
-    return socket.create_connection((host, int(port)), WAIT_MAX)
-
-
-def until_closed(data: bytes) -> bytes:
-    received = b""
-    with connect() as s:
-        try:
-            s.sendall(data)
-            while part := s.recv(1 << 16):
-                received += part
-        except (ConnectionResetError, BrokenPipeError):
-            pass
-    return received
-
-
-def metric(name: str) -> int:
-    page = until_closed(b"GET /metrics HTTP/1.0\r\n\r\n").decode()
-    return int(re.findall(rf"^pbft_etcd_{name} (\d+)", page, re.M)[0])
-
-
-def framed(message: bytes) -> bytes:
-    return struct.pack(">BI", 0, len(message)) + message
-
-
-class Raw:
-    """An HTTP/2 client that reads only the server's settings, unless it waits for PINGs."""
-
-    def __init__(self) -> None:
-        self.socket = connect()
-        self.h2 = h2.connection.H2Connection()
-        self.h2.initiate_connection()
-        self.flush()
-        while not any(isinstance(event, h2.events.WindowUpdated)
-                      for event in self.h2.receive_data(self.socket.recv(1 << 16))):
-            pass
-
-    def call(self, method: str, data: bytes, end: bool = True) -> int:
-        stream = int(self.h2.get_next_available_stream_id())
-        self.h2.send_headers(stream, [(":method", "POST"), (":scheme", "http"), (":authority", "t"),
-                                      (":path", "/etcdserverpb." + method),
-                                      ("content-type", "application/grpc")])
-        self.h2.send_data(stream, data, end)
-        return stream
-
-    def flush(self) -> None:
-        self.socket.sendall(self.h2.data_to_send())
-
-    def ping_acks(self, count: int) -> list[bytes]:
-        self.flush()
-        acks: list[bytes] = []
-        while len(acks) < count:
-            data = self.socket.recv(1 << 16)
-            assert data, "the gateway has closed the connection"
-            for event in self.h2.receive_data(data):
-                assert not isinstance(event, h2.events.ResponseReceived)
-                if isinstance(event, h2.events.PingAckReceived):
-                    acks.append(event.ping_data)
-        return acks
 
 
 def refusal(method: str, message: bytes) -> tuple[str, str]:
@@ -139,7 +71,7 @@ def never_reads() -> None:
 
 
 def cancels() -> None:
-    """a watch that was paused for unread responses resumes when their calls are canceled"""
+    """a watch goes on beside unread responses, and after their calls are canceled"""
     raw = Raw()
     # Use a small HTTP/2 stream window, so that flow control holds the responses back before the
     # socket fills up.
@@ -215,8 +147,7 @@ def pings() -> None:
 
 def bounded() -> None:
     """the peak memory use of the gateway is below 100 MB"""
-    status = Path(f"/proc/{sys.argv[2]}/status").read_text("ascii")
-    peak = int(re.findall(r"VmHWM:\s*(\d+)", status)[0])
+    peak = peak_kib(sys.argv[2])
     print("peak:", peak, "KiB")
     assert peak < 97000
 

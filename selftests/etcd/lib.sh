@@ -44,13 +44,13 @@ start_gateway()
 }
 
 # The tests use a short log, so that they reach many checkpoints and need only small journals.
-log_settings='Window=32 CheckpointInterval=16 BatchBytes=65536'
+log_settings='InlineMax=16384 Window=32 CheckpointInterval=16 BatchBytes=65536'
 
 # start_cluster [OPTION...]: start four new replicas with these options for pbftd
 start_cluster()
 {
 	# shellcheck disable=SC2086 # one word for each setting
-	new_cluster InlineMax=16384 $log_settings
+	new_cluster $log_settings
 	for replica in 0 1 2 3; do start_replica $replica --genesis "$@"; done
 	all_ready
 	grep -h SEED log.0 | sed 's/^/# /'
@@ -95,6 +95,18 @@ fails_with()
 	return 1
 }
 
+# certificate NAME [OPTION...]: create the TLS certificate NAME.crt and its key NAME.key.
+certificate()
+{
+	file=$1
+	shift
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$file.key" \
+		-out "$file.crt" -subj "/CN=$file" -addext subjectAltName=IP:127.0.0.1 "$@" \
+		2>/dev/null
+}
+
+get() { curl -sS --noproxy '*' "$@"; }
+
 # cases SCRIPT [ARGUMENT...]: run a Python test that uses cases.py, and report its results as TAP
 cases()
 {
@@ -116,7 +128,7 @@ cases()
 start_etcd()
 {
 	etcd=127.0.0.1:$((port + 1))
-	etcd --data-dir etcd.data --listen-client-urls "http://$etcd" \
+	"${ETCD:-etcd}" --data-dir etcd.data --listen-client-urls "http://$etcd" \
 		--advertise-client-urls "http://$etcd" \
 		--listen-peer-urls "http://127.0.0.1:$((port + 2))" \
 		>etcd.log 2>&1 &

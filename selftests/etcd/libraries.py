@@ -97,7 +97,7 @@ def json_errors() -> None:
             ("kv/put", '{"key": "YQ', 400, 3, "ends before"),
             ("kv/put", '{"value": "%s"}' % ("A" * 4000000), 400, 3, "request is too large"),
             ("kv/txn", '{"success": [' * 500, 400, 3, "too many operations"),
-            ("auth/authenticate", "{}", 412, 9, "authentication is not enabled"),
+            ("auth/authenticate", "{}", 400, 9, "authentication is not enabled"),
             ("auth/user/list", "{}", 501, 12, "does not implement /v3/auth/user/list")):
         got, reply = post("/v3/" + path, body)
         assert (got, reply["code"]) == (status, code) and text in reply["message"], (got, reply)

@@ -32,7 +32,8 @@ $(foreach t,db xfer mvcc open,$(eval fuzz-$(t)-mocks := db) \
 	$(eval fuzz-$(t)-lib := $(call fuzz-wrap,pbft_store_precheck)))
 fuzz-open-lib += $(call fuzz-wrap,pbft_signature_verify)
 fuzz-etcd-mocks := hash
-fuzz-etcd-src := $(filter-out %/main.c,$(etcd-own-src)) $(etcd-api).c
+fuzz-etcd-src := $(filter-out %/main.c,$(etcd-own-src)) $(etcd-api).c \
+	userspace/gateway/common/peer.c
 fuzz-etcd-lib := $(etcd-libs)
 $(fuzz-dir)/targets/fuzz-etcd-cflags := -isystem $(B)/gen
 $(call fuzz-objects,$(etcd-own-src) $(fuzz-dir)/targets/fuzz-etcd.c): $(etcd-api).h

@@ -16,8 +16,11 @@
 #include "lib/cli/cli.h"
 
 #define PENDING_MAX	64
+#define FRAME_MAX	16384
 
-static const struct pbft_mvcc_kv version = { { "k", 1 }, { "value", 5 }, 2, 3, 2, 7, 0 };
+/* The value is large enough for watchers to share its events. */
+static const char value[600] = "value";
+static const struct pbft_mvcc_kv version = { { "k", 1 }, { value, sizeof(value) }, 2, 3, 2, 7, 0 };
 
 static struct pending {
 	pbft_mvcc_done_fn done;
@@ -59,6 +62,12 @@ int pbft_mvcc_submit(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u6
 	return 0;
 }
 
+int pbft_mvcc_submit_paced(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 timeout,
+			   pbft_mvcc_admit_fn admit, pbft_mvcc_done_fn done, void *arg)
+{
+	return pbft_mvcc_submit(m, rq, timeout, done, arg);
+}
+
 int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *m, struct pbft_slice key,
 			 struct pbft_slice end, s64 start, u32 flags, pbft_mvcc_watch_fn fn,
 			 void *arg)
@@ -85,12 +94,18 @@ s64 pbft_mvcc_watch_revision(const struct pbft_mvcc_watch *w)
 
 void pbft_mvcc_watch_pause(struct pbft_mvcc_watch *w, bool paused) {}
 void pbft_mvcc_watch_sync(struct pbft_mvcc_watch *w, s64 revision) {}
+void pbft_mvcc_readmit(struct pbft_mvcc *m) {}
 void pbft_mvcc_response_free(struct pbft_mvcc_response *response) {}
 void report_error(const char *fmt, ...) {}
 
 int pbft_client_get_stats(const struct pbft_client *c, struct pbft_client_stats *s, size_t size)
 {
 	return 0;
+}
+
+bool pbft_client_ignored(const struct pbft_client *c)
+{
+	return false;
 }
 
 const char *pbft_client_strerror(int err)
@@ -203,12 +218,12 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	struct buf b = { 0 };
 	int fds[2];
 
-	if (size < 2 || size > SMALL_INPUT - 8)
+	if (size < 2 || size > FRAME_MAX - 8)
 		return 0;
 	g.epoll = epoll_create1(0);
 	fuzz_check(!socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), "no socket");
 	gateway_init(&g);
-	conn_add(&g, fds[0], false);
+	conn_add(&g, fds[0], &(struct peer){ "the fuzzer", true }, false);
 	encode(&b, data, size);
 	/* The input arrives in four parts, and requests may be outstanding at the end. */
 	for (size_t i = 0; i < 4 + data[0] / 64u; i++) {
@@ -221,10 +236,10 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	conn_close_all(&g);
 	answer();
 	conn_run_ready(&g);
-	fuzz_check(!g.n_conns && !g.buffered && !g.weight && !g.watchers && list_empty(&g.streams),
-		   "%u connections, %zu bytes, weight %u and %u watchers remain", g.n_conns,
-		   g.buffered,
-		   g.weight, g.watchers);
+	fuzz_check(list_empty(&g.conns) && !g.buffers.bytes && !g.buffers.shared && !g.n_calls &&
+		   !g.watchers && list_empty(&g.streams),
+		   "%u connections, %zu bytes, %u calls and %u watchers remain", g.n_conns,
+		   g.buffers.bytes, g.n_calls, g.watchers);
 	buf_free(&b);
 	close(fds[1]);
 	close(g.epoll);

@@ -23,7 +23,7 @@ all_exist()
 {
 	cat "$files/alerts.yml" "$files/grafana.json" "$USER_TEST/Documentation/operate/monitoring.rst" |
 		grep -o 'pbft_[a-z_]*[a-z]\b' |
-		grep -v '^pbft_cluster' | sort -u >used
+		grep -v '^pbft_cluster\|^pbft_etcd_' | sort -u >used
 	sed 's/^# TYPE //; s/[ {].*//' page | sort -u | comm -13 - used | sed 's/^/# no /' | grep . &&
 		return 1
 	[ -s used ]

@@ -18,17 +18,6 @@ refuses()
 		"$@"
 }
 
-# certificate NAME [OPTION...]: create the TLS certificate NAME.crt and its key NAME.key.
-certificate()
-{
-	file=$1
-	shift
-	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$file.key" \
-		-out "$file.crt" -subj "/CN=$file" -addext subjectAltName=IP:127.0.0.1 "$@" \
-		2>/dev/null
-}
-
-get() { curl -sS --noproxy '*' "$@"; }
 restart_gateway() { kill "$gateway"; wait "$gateway"; start_gateway "$@"; }
 
 skip_without etcdctl curl openssl

@@ -13,8 +13,7 @@
 
 #include "lib/cli/values.h"
 #include "listen.h"
-
-#define BACKLOG	511
+#include "peer.h"
 
 union address {
 	struct sockaddr any;
@@ -52,20 +51,34 @@ static bool is_stale_socket(const union address *a, socklen_t len)
 	return left;
 }
 
+static bool set_option(int fd, int level, int name, int value)
+{
+	return !setsockopt(fd, level, name, &value, sizeof(value));
+}
+
+/*
+ * Accepted connections inherit these options. The last one is optional, and keeps a small reply
+ * from queueing behind megabytes of a large one.
+ */
+static bool set_tcp_options(int fd)
+{
+	if (!set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1) || !set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1) ||
+	    !set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1) ||
+	    !set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, PEER_TIMEOUT / 2) ||
+	    !set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, PEER_TIMEOUT / 6) ||
+	    !set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, 3))
+		return false;
+	set_option(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, 128 * 1024);
+	return true;
+}
+
 static int bind_to(const union address *a, socklen_t len, char *err, size_t errlen,
 		   const char *where)
 {
 	const int fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	const int on = 1;
 
-	if (fd >= 0 && a->any.sa_family != AF_UNIX &&
-	    (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) ||
-	     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)))) {
-		snprintf(err, errlen, "%s: %s", where, strerror(errno));
-		close(fd);
-		return -1;
-	}
-	if (fd >= 0 && !bind(fd, &a->any, len) && !listen(fd, BACKLOG))
+	if (fd >= 0 && (a->any.sa_family == AF_UNIX || set_tcp_options(fd)) &&
+	    !bind(fd, &a->any, len) && !listen(fd, SOMAXCONN))
 		return fd;
 	snprintf(err, errlen, "%s: %s", where, strerror(errno));
 	if (fd >= 0)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include "lib/cli/no_coredump.h"
@@ -14,27 +15,21 @@
 #include "startup.h"
 
 #define CONNS_MAX	4096
+#define METRICS_PORT	2381
 
-static volatile sig_atomic_t stopped;
-
-static void stop(int signum)
+/* Receive SIGTERM and SIGINT by a descriptor, which a busy event loop notices too. */
+static int open_signals(void)
 {
-	stopped = 1;
-}
-
-/* Block SIGTERM and SIGINT, so that they are delivered only inside runtime_wait(). */
-static void setup_signals(void)
-{
-	struct sigaction sa = { .sa_handler = stop };
 	sigset_t set;
 
+	signal(SIGPIPE, SIG_IGN);
+	/* Tools that renew certificates send SIGHUP. Nothing needs it. */
+	signal(SIGHUP, SIG_IGN);
 	sigemptyset(&set);
 	sigaddset(&set, SIGTERM);
 	sigaddset(&set, SIGINT);
 	sigprocmask(SIG_BLOCK, &set, NULL);
-	sigaction(SIGTERM, &sa, NULL);
-	sigaction(SIGINT, &sa, NULL);
-	signal(SIGPIPE, SIG_IGN);
+	return signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
 }
 
 /*
@@ -65,7 +60,7 @@ void runtime_init(struct runtime *rt, const struct program *p, int argc, char **
 	program_name = p->name;
 	pbft_disable_coredump();
 	pbft_output_begin();
-	setup_signals();
+	rt->signals = open_signals();
 	read_options(&cl, argc, argv, 0);
 	sprintf(rt->default_listen, "127.0.0.1:%u", p->default_port);
 	if (!rt->where.count)
@@ -121,6 +116,20 @@ static bool print_listening(const char *where)
 	return output_complete();
 }
 
+static bool add_listener(struct runtime *rt, const char *where, u16 port, const char *remote_refusal)
+{
+	int *listener = &rt->listeners[rt->n_listeners];
+	char err[512];
+
+	*listener = listen_on(where, port, remote_refusal, err, sizeof(err));
+	if (*listener < 0) {
+		report_error("%s", err);
+		return false;
+	}
+	rt->n_listeners++;
+	return add(rt, *listener, listener);
+}
+
 bool runtime_open(struct runtime *rt, const char *remote_refusal)
 {
 	char err[512];
@@ -130,18 +139,12 @@ bool runtime_open(struct runtime *rt, const char *remote_refusal)
 	if (pbft_socket_buffers_short(pbft_client_fd(rt->client), PBFT_SOCKET_BYTES, err, sizeof(err)))
 		report_error("warning: %s", err);
 	rt->epoll = epoll_create1(EPOLL_CLOEXEC);
-	for (int i = 0; i < rt->where.count; i++) {
-		rt->listeners[i] = listen_on(rt->where.v[i], rt->default_port, remote_refusal, err,
-					     sizeof(err));
-		if (rt->listeners[i] < 0) {
-			report_error("%s", err);
+	for (int i = 0; i < rt->where.count; i++)
+		if (!add_listener(rt, rt->where.v[i], rt->default_port, remote_refusal))
 			return false;
-		}
-		rt->n_listeners++;
-		if (!add(rt, rt->listeners[i], &rt->listeners[i]))
-			return false;
-	}
-	if (!add(rt, pbft_client_fd(rt->client), NULL))
+	if (rt->metrics && !add_listener(rt, rt->metrics, METRICS_PORT, NULL))
+		return false;
+	if (!add(rt, pbft_client_fd(rt->client), NULL) || !add(rt, rt->signals, &rt->signals))
 		return false;
 	for (int i = 0; i < rt->where.count; i++)
 		if (!print_listening(rt->where.v[i]))
@@ -149,12 +152,19 @@ bool runtime_open(struct runtime *rt, const char *remote_refusal)
 	return true;
 }
 
-void runtime_close(struct runtime *rt)
+void runtime_stop_listening(struct runtime *rt)
 {
 	for (int i = 0; i < rt->n_listeners; i++) {
+		listen_end(i < rt->where.count ? rt->where.v[i] : rt->metrics);
 		close(rt->listeners[i]);
-		listen_end(rt->where.v[i]);
 	}
+	rt->n_listeners = 0;
+}
+
+void runtime_close(struct runtime *rt)
+{
+	runtime_stop_listening(rt);
+	close(rt->signals);
 	pbft_client_close(rt->client);
 	if (rt->epoll >= 0)
 		close(rt->epoll);
@@ -164,9 +174,12 @@ void runtime_close(struct runtime *rt)
 
 /* ---- waiting for events ---------------------------------------------------------- */
 
-bool runtime_stopped(void)
+static void read_signal(struct runtime *rt)
 {
-	return stopped;
+	struct signalfd_siginfo info;
+
+	if (read(rt->signals, &info, sizeof(info)) == sizeof(info) && !rt->stop_by)
+		rt->stop_by = now_ns() + STOP_TIME;
 }
 
 /* Return the epoll timeout in ms, or -1 for none. */
@@ -183,11 +196,14 @@ static int timeout_of(u64 deadline)
 
 int runtime_wait(struct runtime *rt, struct epoll_event *events, int size, u64 deadline)
 {
-	sigset_t none;
-	int n;
+	const int n = epoll_wait(rt->epoll, events, size, timeout_of(deadline));
 
-	sigemptyset(&none);
-	n = epoll_pwait(rt->epoll, events, size, timeout_of(deadline), &none);
+	for (int i = 0; i < n; i++) {
+		if (events[i].data.ptr == &rt->signals) {
+			events[i].data.ptr = NULL;
+			read_signal(rt);
+		}
+	}
 	if (n >= 0 || errno == EINTR)
 		return n < 0 ? 0 : n;
 	report_error("cannot wait for connections: %s", strerror(errno));

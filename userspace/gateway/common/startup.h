@@ -16,6 +16,10 @@
  * cluster something at this interval. Otherwise all machines that it knows could be replaced.
  */
 #define IDLE_PROBE_INTERVAL	(3 * NSEC_PER_SEC)
+/* After SIGTERM, accepted requests have this long to complete. */
+#define STOP_TIME		(7 * NSEC_PER_SEC)
+/* How long a peer has to close a connection after the last reply: see peer_discard_input(). */
+#define LINGER_TIME		NSEC_PER_SEC
 
 enum exit_code {
 	EXIT_DONE = 0,
@@ -53,13 +57,15 @@ struct runtime {
 	struct login login;
 	u64 timeout;		/* time limit for one operation, in ns */
 	struct values where;
+	const char *metrics;	/* a further address, which anybody may reach, or NULL */
 	u16 default_port;
 	char default_listen[24];
 
 	struct pbft_cluster *cluster;
 	struct pbft_client *client;
-	int epoll;
-	int listeners[LISTEN_MAX], n_listeners;
+	int epoll, signals;
+	u64 stop_by;		/* after SIGTERM or SIGINT, when to give up open requests; else 0 */
+	int listeners[LISTEN_MAX + 1], n_listeners;	/* those of @where, then that of @metrics */
 	u32 conns_max;
 };
 
@@ -73,11 +79,11 @@ bool runtime_open(struct runtime *rt, const char *remote_refusal);
 /* Close the listeners and the cluster client, whose outstanding operations then fail. */
 void runtime_close(struct runtime *rt);
 
-/* Return true after SIGTERM or SIGINT. */
-bool runtime_stopped(void);
+/* Release the addresses, so that a successor can start while we finish our requests. */
+void runtime_stop_listening(struct runtime *rt);
 /*
  * Wait for epoll events until @deadline, in CLOCK_MONOTONIC ns. Return their number, or -1 after
- * reporting an error. An event whose data.ptr is NULL belongs to the cluster client's descriptor.
+ * reporting an error. An event whose data.ptr is NULL belongs to no connection.
  */
 int runtime_wait(struct runtime *rt, struct epoll_event *events, int size, u64 deadline);
 /* Return the index of the listener that @ev belongs to, or -1. */

@@ -4,9 +4,8 @@
  * messages, and decides when each request executes.
  *
  * The memory that a client can make the gateway use is bounded. A call may buffer SMALL_INPUT
- * bytes, and only CONN_LARGE_MAX calls of a connection may buffer more at a time. Requests wait
- * while their connection has too many unread responses, or while too many requests that may have
- * large responses are executing.
+ * bytes, and only CONN_LARGE_MAX calls of a connection may buffer more at a time. admit.c bounds the
+ * responses.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -14,19 +13,22 @@
 
 #include "gateway.h"
 
-#define GRPC_PREFIX		5	/* bytes before a gRPC message: compression flag, length */
 #define CONN_LARGE_MAX		4
-#define CONN_WEIGHT_MAX		(4 * WEIGHT_RANGE)
-#define GATEWAY_WEIGHT_MAX	(16 * WEIGHT_RANGE)
+#define CALLS_MAX		(8 * STREAMS_MAX)
 
 struct call *call_new(struct conn *c)
 {
-	struct call *call = calloc(1, sizeof(*call));
+	struct call *call = c->g->n_calls < CALLS_MAX ? calloc(1, sizeof(*call)) : NULL;
 
-	if (!call)
+	if (!call) {
+		peer_log(&c->peer, "a call is refused: there is no memory beside %u others", c->g->n_calls);
 		return NULL;
+	}
+	c->g->n_calls++;
 	call->conn = c;
 	call->began_at = now_ns();
+	call->query = "";
+	output_init(&call->out, &c->g->buffers);
 	call->http_status = 200;
 	call->content_type = "application/json";
 	INIT_LIST_HEAD(&call->runnable);
@@ -42,10 +44,27 @@ void call_wake(struct call *call)
 	conn_schedule(call->conn);
 }
 
+static void drop_request(struct call *call)
+{
+	if (call->request)
+		protobuf_c_message_free_unpacked(call->request, NULL);
+	call->request = NULL;
+	list_del_init(&call->waiting);
+}
+
 void call_detach(struct call *call)
 {
 	call->detached = true;
 	call->finished = true;
+	output_free(&call->out);
+	buf_free(&call->in);
+	drop_request(call);
+	if (!call->executing)
+		call->request_len = 0;
+	call_account(call);
+	/* Have the response that nobody will read given up. */
+	if (call->held)
+		pbft_mvcc_readmit(call->conn->g->mvcc);
 	call_wake(call);
 }
 
@@ -65,9 +84,22 @@ static u64 parse_timeout(const char *text)
 	return unit && count < U64_MAX / 4 / ns[unit - units] ? count * ns[unit - units] + 1 : 0;
 }
 
+/* HTTP/1.1 allows a whole URL as the target. */
+static void set_path(struct call *call, const char *target)
+{
+	const char *host = *target == '/' ? NULL : strstr(target, "://");
+	char *mark;
+
+	snprintf(call->path, sizeof(call->path), "%.*s", (int)sizeof(call->path) - 1,
+		 host ? strchrnul(host + 3, '/') : target);
+	mark = strchrnul(call->path, '?');
+	call->query = *mark ? mark + 1 : "";
+	*mark = 0;
+}
+
 void call_header(struct call *call, const char *name, const char *value, size_t len)
 {
-	char text[sizeof(call->path)];
+	char text[HEADER_MAX];
 	u64 timeout;
 
 	/* Replace unprintable characters, because error messages quote the path. */
@@ -76,11 +108,12 @@ void call_header(struct call *call, const char *name, const char *value, size_t 
 		text[i] = value[i] >= ' ' && value[i] <= '~' ? value[i] : '_';
 	text[len] = 0;
 	if (!strcmp(name, ":path")) {
-		*strchrnul(text, '?') = 0;
-		strcpy(call->path, text);
+		set_path(call, text);
 	} else if (!strcmp(name, ":method")) {
 		call->post = !strcmp(text, "POST");
+		call->head = !strcmp(text, "HEAD");
 	} else if (!strcmp(name, "content-type")) {
+		*strchrnul(text, ';') = 0;
 		call->grpc = call->stream_id && (!strcmp(text, "application/grpc") ||
 						 !strcmp(text, "application/grpc+proto"));
 	} else if (!strcmp(name, "origin")) {
@@ -100,18 +133,22 @@ void call_begin(struct call *call)
 	if (call->grpc)
 		call->content_type = "application/grpc";
 	if (call->has_origin) {
-		call_finish(call, GRPC_PERMISSION_DENIED,
+		call_refuse(call, GRPC_PERMISSION_DENIED,
 			    "requests from web pages, which have an Origin header, are refused");
+	} else if (call->conn->probe && (!call->method || call->method->service)) {
+		call_refuse(call, GRPC_NOT_FOUND, "this address serves only health and metrics");
 	} else if (!call->method) {
 		const bool in_api = call->grpc || !strncmp(call->path, "/v3", 3);
 
-		call_finish(call, in_api ? GRPC_UNIMPLEMENTED : GRPC_NOT_FOUND,
-			    "pbft-etcd does not implement %s", call->path);
+		call_refuse(call, in_api ? GRPC_UNIMPLEMENTED : GRPC_NOT_FOUND,
+			    "pbft-etcd does not implement %s%s", call->path, method_advice(call->path));
 	} else if (!call->method->service) {
 		call->method->handle(call, NULL);
 	} else if (!call->post) {
-		call_finish(call, GRPC_UNIMPLEMENTED, "%s needs the method POST", call->path);
+		call_refuse(call, GRPC_UNIMPLEMENTED, "%s needs the method POST", call->path);
 		call->http_status = call->grpc ? 200 : 405;
+	} else if (call->conn->g->revoked) {
+		call_fail(call, -EKEYREVOKED);
 	} else if (call->needs_leader && call->conn->g->no_leader) {
 		call_fail(call, ERR_NO_LEADER);
 	}
@@ -137,6 +174,7 @@ void call_input(struct call *call, const u8 *data, size_t len)
 {
 	if (accepts_input(call))
 		buf_add(&call->in, data, len);
+	call->input_at = now_ns();
 	if (call->in.lost)
 		call_fail(call, -ENOMEM);
 	call_account(call);
@@ -149,36 +187,13 @@ void call_input_end(struct call *call)
 	call_wake(call);
 }
 
-/*
- * Wake the calls of a throttled connection once its unread responses have shrunk, because the
- * client has read them or has cancelled their calls.
- */
-static void unthrottle(struct conn *c)
+void call_output_take(struct call *call, u8 *to, size_t len)
 {
-	struct call *call;
+	const bool congested = call_unread(call) >= STREAM_UNREAD_MAX;
 
-	if (!c->throttled || c->unread >= CONN_UNREAD_MAX / 2)
-		return;
-	c->throttled = false;
-	list_for_each_entry(call, &c->calls, node)
+	output_take(&call->out, to, len);
+	if (congested && call_unread(call) < STREAM_UNREAD_MAX)
 		call_wake(call);
-}
-
-void call_output_taken(struct call *call, size_t len)
-{
-	call->out_at += len;
-	if (call->out_at > call->out.len / 2) {
-		buf_cut(&call->out, call->out_at);
-		call->out_at = 0;
-	}
-	if (!call->out.len) {
-		buf_reset(&call->out);
-		if (call->method && call->method->stream && (call->in.len || call->watches))
-			call_wake(call);
-	}
-	call_account(call);
-	call->conn->active_at = now_ns();
-	unthrottle(call->conn);
 }
 
 static void request_large(struct call *call)
@@ -187,11 +202,12 @@ static void request_large(struct call *call)
 
 	if (call->large)
 		return;
-	if (c->g->buffered > BUFFERED_MAX) {
+	if (c->g->buffers.bytes > BUFFERED_MAX) {
 		call_fail(call, ERR_TOO_MANY_REQUESTS);
 	} else if (c->large < CONN_LARGE_MAX) {
 		list_del_init(&call->waiting);
 		call->large = true;
+		call->input_at = now_ns();
 		c->large++;
 	} else if (list_empty(&call->waiting)) {
 		list_add_tail(&call->waiting, &c->wait_large);
@@ -219,9 +235,9 @@ static size_t frame_grpc(struct call *call)
 		return 0;
 	len = (u32)p[1] << 24 | p[2] << 16 | p[3] << 8 | p[4];
 	if (p[0])
-		call_finish(call, GRPC_UNIMPLEMENTED, "pbft-etcd does not support compression");
+		call_refuse(call, GRPC_UNIMPLEMENTED, "pbft-etcd does not support compression");
 	else if (len > GRPC_MESSAGE_MAX)
-		call_finish(call, GRPC_RESOURCE_EXHAUSTED,
+		call_refuse(call, GRPC_RESOURCE_EXHAUSTED,
 			    "grpc: received message larger than max (%u vs. %zu)", len,
 			    GRPC_MESSAGE_MAX);
 	else if (call->in.len - GRPC_PREFIX >= len)
@@ -239,6 +255,8 @@ static size_t frame_json(struct call *call)
 	len = json_scan(&call->scan, call->in.data, call->in.len);
 	if (len == -E2BIG)
 		call_fail(call, PBFT_MVCC_TOO_MANY_OPS);
+	else if (len == -ERANGE)
+		call_finish(call, GRPC_INVALID_ARGUMENT, "the request has a number beyond 64 bits");
 	else if (len < 0)
 		call_finish(call, GRPC_INVALID_ARGUMENT, "the request is not a JSON object");
 	else if (!len && call->in.len >= JSON_MESSAGE_MAX)
@@ -273,38 +291,14 @@ static void decode(struct call *call, size_t len)
 	if (!call->in.len)
 		buf_reset(&call->in);
 	call->received++;
-	call->conn->active_at = now_ns();
 }
 
 /* ---- execution ------------------------------------------------------------------- */
 
-static void drop_request(struct call *call)
-{
-	if (call->request)
-		protobuf_c_message_free_unpacked(call->request, NULL);
-	call->request = NULL;
-	list_del_init(&call->waiting);
-}
-
-static bool may_execute(struct call *call)
-{
-	struct conn *c = call->conn;
-
-	if (c->unread >= CONN_UNREAD_MAX) {
-		c->throttled = true;
-		return false;
-	}
-	if (c->executing >= STREAMS_MAX || (call->weight && c->weight >= CONN_WEIGHT_MAX))
-		return false;
-	if (!call->weight || c->g->weight < GATEWAY_WEIGHT_MAX)
-		return true;
-	if (list_empty(&c->starved))
-		list_add_tail(&c->starved, &c->g->starved);
-	return false;
-}
-
 static void execute(struct call *call)
 {
+	call->counted = !call->method->stream;
+	call->conn->requests += call->counted;
 	if (!call->finished)
 		call->method->handle(call, call->request);
 	drop_request(call);
@@ -332,8 +326,10 @@ static void await_input(struct call *call)
 
 static bool stream_is_busy(const struct call *call)
 {
-	return call->method->stream && (call->executing >= call->method->stream ||
-					watch_is_busy(call) || call_unread(call) >= MIB);
+	const u32 most = call->conn->executing < CONN_REQUESTS_MAX ? call->method->stream : 1;
+
+	return call->method->stream && (call->executing >= most || call->conn->g->stopping_since ||
+					watch_is_busy(call) || call_unread(call) >= STREAM_UNREAD_MAX);
 }
 
 static void process_messages(struct call *call)
@@ -350,8 +346,8 @@ static void process_messages(struct call *call)
 		decode(call, len);
 		if (!call->request)
 			return;
-		call->weight = call->method->weigh ? call->method->weigh(call->request) : 0;
-		if ((!call->weight || list_empty(&call->conn->waiting)) && may_execute(call))
+		if (call->method->stream ||
+		    (list_empty(&call->conn->waiting) && call->conn->requests < CONN_REQUESTS_MAX))
 			execute(call);
 		else
 			list_add_tail(&call->waiting, &call->conn->waiting);
@@ -375,17 +371,15 @@ static bool run(struct call *call)
 		call->request_len = 0;
 		release_large(call);
 	}
-	if (call->detached) {
-		buf_free(&call->out);
-		call->out_at = 0;
-	}
-	watch_resume(call);
+	watch_regulate(call);
 	call_account(call);
-	unthrottle(call->conn);
 	list_del_init(&call->runnable);
 	if (!call->detached)
 		return call->conn->protocol->update(call);
 	if (!call->executing) {
+		admit_release(call);
+		call->conn->requests -= call->counted;
+		call->conn->g->n_calls--;
 		list_del(&call->node);
 		free(call->error);
 		free(call);
@@ -397,7 +391,7 @@ static bool run(struct call *call)
  * Resume one call that was waiting for a large input buffer or for its turn to execute. Return
  * false if no call can be resumed.
  */
-static bool admit(struct conn *c)
+static bool resume_one(struct conn *c)
 {
 	struct call *call;
 
@@ -407,7 +401,7 @@ static bool admit(struct conn *c)
 	} else {
 		call = list_empty(&c->waiting) ? NULL :
 			list_first_entry(&c->waiting, struct call, waiting);
-		if (!call || !may_execute(call))
+		if (!call || c->requests >= CONN_REQUESTS_MAX)
 			return false;
 		execute(call);
 	}
@@ -421,6 +415,6 @@ bool call_run_all(struct conn *c)
 		while (!list_empty(&c->runnable))
 			if (!run(list_first_entry(&c->runnable, struct call, runnable)))
 				return false;
-	} while (admit(c));
+	} while (resume_one(c));
 	return true;
 }

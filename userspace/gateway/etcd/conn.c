@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Reading from and writing to client connections, and closing those that hold too much memory. */
+/* Reading from and writing to client connections, and closing them. */
 #include <errno.h>
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -8,16 +9,12 @@
 #include <unistd.h>
 
 #include "gateway.h"
-#include "lib/cli/cli.h"
+#include "gateway/common/startup.h"
 
 #define IO_BUDGET		4	/* max. reads and writes per connection and loop pass */
 #define HANDSHAKE_TIME	(10 * NSEC_PER_SEC)
-/*
- * While all connections together buffer more than this, those that have neither sent nor received a
- * message for STALL_TIME are closed.
- */
-#define STALLED_MAX	(48 * MIB)
-#define STALL_TIME	(5 * NSEC_PER_SEC)
+#define PEER_CHECK_TIME	(5 * NSEC_PER_SEC)
+#define TLS_HANDSHAKE	0x16	/* the first byte that a TLS client sends */
 
 void conn_schedule(struct conn *c)
 {
@@ -25,35 +22,33 @@ void conn_schedule(struct conn *c)
 		list_add_tail(&c->ready, &c->g->ready);
 }
 
-void conn_add(struct gateway *g, int fd, bool tls)
+void conn_add(struct gateway *g, int fd, const struct peer *peer, bool probe)
 {
 	struct conn *c = calloc(1, sizeof(*c));
 	struct epoll_event ev = {
 		.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = c,
 	};
-	SSL *ssl = tls ? SSL_new(g->tls) : NULL;
 
-	if (!c || (tls && (!ssl || !SSL_set_fd(ssl, fd))) ||
-	    epoll_ctl(g->epoll, EPOLL_CTL_ADD, fd, &ev)) {
-		SSL_free(ssl);
+	if (!c || epoll_ctl(g->epoll, EPOLL_CTL_ADD, fd, &ev)) {
+		peer_log(peer, "the connection is refused: %s", strerror(errno));
 		free(c);
 		close(fd);
 		return;
 	}
-	if (ssl)
-		SSL_set_accept_state(ssl);
-	*c = (struct conn){ .g = g, .fd = fd, .ssl = ssl, .active_at = now_ns() };
+	*c = (struct conn){ .g = g, .fd = fd, .peer = *peer, .probe = probe, .opened_at = now_ns() };
 	INIT_LIST_HEAD(&c->ready);
-	INIT_LIST_HEAD(&c->starved);
 	INIT_LIST_HEAD(&c->calls);
 	INIT_LIST_HEAD(&c->runnable);
 	INIT_LIST_HEAD(&c->waiting);
 	INIT_LIST_HEAD(&c->wait_large);
 	list_add_tail(&c->node, &g->conns);
 	g->n_conns++;
+	g->n_probes += probe;
+	if (g->tls && !probe && !peer->local && !tls_accept(c))
+		conn_drop(c);
 }
 
-static void drop(struct conn *c)
+void conn_drop(struct conn *c)
 {
 	struct call *call;
 
@@ -63,52 +58,22 @@ static void drop(struct conn *c)
 		c->protocol->close(c);
 	list_for_each_entry(call, &c->calls, node)
 		call_detach(call);
-	if (c->ssl && c->closing)
-		SSL_shutdown(c->ssl);
 	SSL_free(c->ssl);
 	c->ssl = NULL;
 	close(c->fd);
 	c->fd = -1;
-	c->g->buffered -= c->out.len;
+	c->g->n_conns--;
+	c->g->n_probes -= c->probe;
+	c->g->buffers.bytes -= c->out.len;
 	buf_free(&c->in);
 	buf_free(&c->out);
 	conn_schedule(c);
 }
 
-/*
- * Close a connection that has not sent a valid request yet, so that such connections cannot lock
- * out real clients.
- */
-static bool evict_unused_conn(struct gateway *g)
+void conn_abort_call(struct call *call)
 {
-	struct conn *c;
-
-	list_for_each_entry(c, &g->conns, node) {
-		if (c->fd >= 0 && !c->has_called) {
-			drop(c);
-			return true;
-		}
-	}
-	return false;
-}
-
-void conn_accept(struct gateway *g, int listener)
-{
-	for (int i = 0; i < 64; i++) {
-		struct sockaddr_storage peer = { 0 };
-		socklen_t len = sizeof(peer);
-		const int fd = accept4(listener, (struct sockaddr *)&peer, &len,
-				       SOCK_NONBLOCK | SOCK_CLOEXEC);
-
-		if (fd < 0)
-			return;
-		if (g->n_conns < g->conns_max || evict_unused_conn(g)) {
-			conn_add(g, fd, g->tls && peer.ss_family != AF_UNIX);
-		} else {
-			g->refused++;
-			close(fd);
-		}
-	}
+	if (!call->detached && !call->conn->protocol->abort(call))
+		conn_drop(call->conn);
 }
 
 void conn_event(struct conn *c, u32 events)
@@ -129,7 +94,11 @@ static bool choose_protocol(struct conn *c)
 {
 	if (c->in.len < 4)
 		return true;
-	c->protocol = memcmp(c->in.data, "PRI ", 4) ? &http1_protocol : &http2_protocol;
+	if (c->in.data[0] == TLS_HANDSHAKE) {
+		peer_log(&c->peer, "the connection is refused: the client uses TLS, and this address does not");
+		return false;
+	}
+	c->protocol = c->probe || memcmp(c->in.data, "PRI ", 4) ? &http1_protocol : &http2_protocol;
 	return c->protocol->open(c);
 }
 
@@ -156,6 +125,15 @@ static bool wants_input(const struct conn *c)
 	return c->readable && (!c->in.len || !c->protocol);
 }
 
+/* TLS is optional on a Unix socket, which etcd's clients call unix:// or unixs://. */
+static bool offers_tls(const struct conn *c)
+{
+	u8 first;
+
+	return c->g->tls && c->peer.local && !c->ssl && !c->protocol && !c->in.len &&
+	       recv(c->fd, &first, 1, MSG_PEEK) == 1 && first == TLS_HANDSHAKE;
+}
+
 static bool receive(struct conn *c)
 {
 	u8 data[64 * 1024];
@@ -165,6 +143,8 @@ static bool receive(struct conn *c)
 		return false;
 	if (!wants_input(c))
 		return !c->hung_up || !c->in.len;
+	if (offers_tls(c) && !tls_accept(c))
+		return false;
 	n = c->ssl ? tls_read(c, data, sizeof(data)) : recv(c->fd, data, sizeof(data), 0);
 	/* A short read means that the socket is empty. New data will raise another epoll event. */
 	if (n < 0 || (!c->ssl && !c->hung_up && (size_t)n < sizeof(data)))
@@ -175,6 +155,15 @@ static bool receive(struct conn *c)
 	return !c->in.lost && feed(c);
 }
 
+static void shut_down(struct conn *c)
+{
+	if (c->ssl)
+		SSL_shutdown(c->ssl);
+	ERR_clear_error();
+	shutdown(c->fd, SHUT_WR);
+	c->close_at = now_ns() + LINGER_TIME;
+}
+
 static bool transmit(struct conn *c, bool *more)
 {
 	const size_t before = c->out.len;
@@ -183,16 +172,19 @@ static bool transmit(struct conn *c, bool *more)
 	const size_t len = c->out.len - c->out_at;
 	ssize_t n;
 
-	c->g->buffered += c->out.len - before;
+	c->g->buffers.bytes += c->out.len - before;
+	if (c->closing && !len)
+		shut_down(c);
 	if (!good || c->out.lost || !len)
-		return good && !c->out.lost && !c->closing;
+		return good && !c->out.lost;
 	n = c->ssl ? tls_write(c, data, len) : send(c->fd, data, len, MSG_NOSIGNAL);
+	c->blocked_since = n < 0 ? c->blocked_since ?: now_ns() : 0;
 	if (n < 0)
 		return errno == EAGAIN;
 	*more = true;
 	c->out_at += n;
 	if (c->out_at == c->out.len) {
-		c->g->buffered -= c->out.len;
+		c->g->buffers.bytes -= c->out.len;
 		c->out_at = 0;
 		buf_reset(&c->out);
 	}
@@ -204,6 +196,8 @@ static bool serve(struct conn *c)
 	for (int i = 0; i < IO_BUDGET; i++) {
 		bool more = false;
 
+		if (c->close_at)
+			return peer_discard_input(c->fd);
 		if (!receive(c) || !call_run_all(c) || !transmit(c, &more))
 			return false;
 		if (!more && !wants_input(c) && list_empty(&c->runnable)) {
@@ -224,43 +218,13 @@ static void run(struct conn *c)
 {
 	if (c->fd >= 0 && serve(c))
 		return;
-	drop(c);
+	conn_drop(c);
 	call_run_all(c);
 	list_del_init(&c->ready);
 	if (!list_empty(&c->calls))
 		return;
 	list_del(&c->node);
-	list_del(&c->starved);
-	c->g->n_conns--;
 	free(c);
-}
-
-/* ---- limits ---------------------------------------------------------------------- */
-
-/*
- * Of the connections that have been inactive since @since, close the one that holds the most
- * memory. Return false if none is worth closing.
- */
-static bool evict(struct gateway *g, u64 since)
-{
-	struct conn *c, *worst = NULL;
-	size_t most = 0;
-
-	list_for_each_entry(c, &g->conns, node) {
-		if (c->fd >= 0 && c->active_at <= since && c->buffered + c->out.len > most &&
-		    (since == U64_MAX || c->unread || c->out.len || !c->executing)) {
-			most = c->buffered + c->out.len;
-			worst = c;
-		}
-	}
-	if (most < SMALL_INPUT)
-		return false;
-	report_error("closing a connection that holds %zu KiB of unread responses or incomplete requests, to free memory: all connections together hold %zu MiB",
-		     most >> 10, g->buffered >> 20);
-	g->evicted++;
-	drop(worst);
-	run(worst);
-	return true;
 }
 
 void conn_run_ready(struct gateway *g)
@@ -276,24 +240,79 @@ void conn_run_ready(struct gateway *g)
 		list_del_init(&c->ready);
 		run(c);
 	}
-	while (g->buffered > BUFFERED_MAX && evict(g, U64_MAX))
-		;
+}
+
+/* ---- timers, and stopping -------------------------------------------------------- */
+
+/*
+ * Watches and renewals never end by themselves. Their clients take this error as the signal to
+ * resume elsewhere, so one that does not read need not be waited for.
+ */
+static void end_streams(struct conn *c, bool late)
+{
+	struct call *call;
+
+	list_for_each_entry(call, &c->calls, node) {
+		if (!call_is_stream(call) || call->executing)
+			continue;
+		if (late && call->finished)
+			conn_abort_call(call);
+		else
+			call_fail(call, -ECANCELED);
+	}
+}
+
+static void drain(struct conn *c, u64 now)
+{
+	const bool late = now >= c->g->stopping_since + LINGER_TIME;
+
+	if (late && c->goaway == GOAWAY_ANNOUNCED)
+		c->goaway = GOAWAY_DUE;
+	if (late && !c->has_called)
+		conn_drop(c);
+	end_streams(c, late);
+	conn_schedule(c);
+}
+
+static const char *time_out(const struct conn *c, u64 now)
+{
+	if (c->ssl && !c->protocol && !SSL_is_init_finished(c->ssl) && c->opened_at + HANDSHAKE_TIME < now)
+		return "the TLS handshake has not completed in 10 s";
+	if (c->g->peers_checked_at == now && !c->peer.local && peer_has_vanished(c->fd))
+		return "the client's machine does not answer";
+	return NULL;
 }
 
 void conn_tick(struct gateway *g, u64 now)
 {
 	struct conn *c;
 
+	if (now >= g->peers_checked_at + PEER_CHECK_TIME)
+		g->peers_checked_at = now;
 	list_for_each_entry(c, &g->conns, node) {
-		if (c->ssl && !SSL_is_init_finished(c->ssl) && c->active_at + HANDSHAKE_TIME < now)
-			drop(c);
+		const char *why = c->fd < 0 ? NULL : time_out(c, now);
+
+		if (why)
+			peer_log(&c->peer, "the connection is closed: %s", why);
+		if (why || (c->close_at && now >= c->close_at))
+			conn_drop(c);
 		if (c->ping == PING_RECEIVED) {
 			c->ping = PING_OVERDUE;
 			conn_schedule(c);
 		}
+		if (g->stopping_since)
+			drain(c, now);
 	}
-	while (g->buffered > STALLED_MAX && now > STALL_TIME && evict(g, now - STALL_TIME))
-		;
+}
+
+void conn_give_up(struct gateway *g)
+{
+	struct call *call;
+	struct conn *c;
+
+	list_for_each_entry(c, &g->conns, node)
+		list_for_each_entry(call, &c->calls, node)
+			call_fail(call, -ECANCELED);
 }
 
 /*
@@ -304,6 +323,6 @@ void conn_close_all(struct gateway *g)
 	struct conn *c;
 
 	list_for_each_entry(c, &g->conns, node)
-		drop(c);
+		conn_drop(c);
 	conn_run_ready(g);
 }

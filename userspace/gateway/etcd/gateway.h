@@ -13,17 +13,24 @@
 #include <linux/list.h>
 #include <openssl/types.h>
 
+#include "gateway/common/peer.h"
 #include "lib/util/clock.h"
 #include "message.h"
+#include "output.h"
 
 #define MIB			((size_t)1 << 20)
+#define GRPC_PREFIX		5	/* bytes before a gRPC message: compression flag, length */
+#define HEADER_MAX		512	/* longer HTTP headers are truncated */
 #define GRPC_MESSAGE_MAX	(2 * MIB)
 #define JSON_MESSAGE_MAX	(3 * MIB)
 #define RESPONSE_MAX		(256 * MIB)
-#define SMALL_INPUT		(16 * 1024)	/* bytes of input that any call may buffer */
-#define STREAMS_MAX		1024		/* max. concurrent HTTP/2 streams per connection */
-/* A connection's requests wait while its client has this many response bytes left to read. */
-#define CONN_UNREAD_MAX		(8 * MIB)
+/* Bytes of input that any call may buffer. This is the initial window of an HTTP/2 stream. */
+#define SMALL_INPUT		65535
+/* Concurrent HTTP/2 streams of a connection. Its watches cannot take more than half of them. */
+#define STREAMS_MAX		32768
+#define CONN_REQUESTS_MAX	1024		/* further requests of a connection wait */
+/* A stream produces no more output while its client has this many bytes left to read. */
+#define STREAM_UNREAD_MAX	MIB
 #define BUFFERED_MAX		(512 * MIB)	/* max. bytes that all connections may buffer */
 
 #define ETCD_VERSION		"3.5.21"
@@ -63,21 +70,16 @@ struct method {
 	const char *path, *old_path;	/* URL paths of the JSON API, after "/v3/" */
 	const ProtobufCMessageDescriptor *request;
 	void (*handle)(struct call *call, const void *request);
-	/*
-	 * Return the request's weight: an estimate of how many values of the largest size its
-	 * response may hold. The total weight of executing requests is limited, which bounds the
-	 * memory for responses. If this member is NULL, the weight is 0.
-	 */
-	u32 (*weigh)(const void *request);
 	/* For a streaming method, how many messages may execute at a time. 0 for a unary method. */
 	u32 stream;
 };
 
 #define METHODS_MAX	24
-/* Number of values that a response for a key range is assumed to hold (see method.weigh). */
-#define WEIGHT_RANGE	16
 #define LATENCY_BUCKETS	14
 #define SAMPLES		10
+
+/* Responses of different sizes have separate limits, so that none waits for a larger one. */
+enum size_class { SIZE_SMALL, SIZE_VALUE, SIZE_LIST, SIZE_CLASSES };
 
 struct gateway {
 	struct pbft_client *client;
@@ -85,21 +87,20 @@ struct gateway {
 	u32 id;
 	u64 timeout, progress_interval, retention;	/* all three in ns */
 	const char *advertise;
-	SSL_CTX *tls;
+	struct tls *tls;
 	int epoll;
+	u64 stopping_since;		/* 0: the gateway has not been told to stop */
 	const char *failed;		/* message of a fatal error, or NULL */
 
 	struct list_head conns;
 	struct list_head ready;		/* connections that conn_run_ready() must serve */
-	/*
-	 * Connections whose requests must wait, because the estimated size of the responses to the
-	 * executing requests (@weight) is at its limit.
-	 */
-	struct list_head starved;
-	u32 n_conns, conns_max;
-	/* Estimated number of values in the responses to all executing requests (method.weigh). */
-	u32 weight;
-	size_t buffered;
+	u32 n_conns, conns_max, n_probes, n_calls;
+	struct buffers buffers;
+	u64 peers_checked_at;
+
+	/* The responses that are being read from the cluster (admit.c). */
+	u32 reading[SIZE_CLASSES];
+	size_t unadmitted;		/* bytes that the small and the waiting ones hold */
 
 	/* The state of watches (watch.c). */
 	struct list_head streams;
@@ -109,15 +110,19 @@ struct gateway {
 	/* The state of outage detection and automatic compaction (monitor.c). */
 	s64 revision;			/* latest revision that the cluster has reported */
 	u64 answered_at, probed_at;
-	bool probing, no_leader, no_space, wrong_service;
+	bool probing, no_leader, wrong_service, revoked;
+	bool full;			/* the cluster says that its store is full */
+	bool write_refused;		/* for lack of space, and the size has not changed since */
+	s64 refused_size;		/* that size, or 0 until it is known */
 	s64 samples[SAMPLES];		/* past revisions, for automatic compaction */
 	s64 compacted;
 	u64 n_samples, sampled_at;
 
 	/* Counters for /metrics (metrics.c). */
+	time_t started;
 	u64 handled[METHODS_MAX][GRPC_CODES];
 	u64 latency[LATENCY_BUCKETS + 1], latency_sum;
-	u64 events, evicted, refused, handshakes_failed;
+	u64 events, evicted, calls_evicted, refused, handshakes_failed;
 };
 
 /*
@@ -132,6 +137,8 @@ struct protocol {
 	bool (*update)(struct call *call);
 	/* Append pending output to @c->out, until that buffer holds CONN_WRITE bytes. */
 	bool (*produce)(struct conn *c);
+	/* End the call at once, without the rest of its output. */
+	bool (*abort)(struct call *call);
 	void (*close)(struct conn *c);
 };
 
@@ -141,8 +148,10 @@ extern const struct protocol http1_protocol, http2_protocol;
 
 struct conn {
 	struct gateway *g;
-	struct list_head node, ready, starved;
+	struct list_head node, ready;
 	int fd;				/* -1: closed; the struct is freed with its last call */
+	struct peer peer;
+	bool probe;			/* from --listen-metrics, so it gets only the pages */
 	SSL *ssl;
 	const struct protocol *protocol;	/* NULL until the first bytes have arrived */
 	void *session;			/* private state of @protocol */
@@ -151,24 +160,22 @@ struct conn {
 	bool closing;			/* close the connection once @out is written */
 	struct buf in, out;
 	size_t out_at;
-	u64 active_at;			/* when a message was last received or sent */
+	u64 opened_at;
+	u64 blocked_since;		/* since when the socket has taken no output, or 0 */
+	u64 close_at;			/* the output is shut down: see peer_discard_input() */
+	enum { GOAWAY_NONE, GOAWAY_ANNOUNCED, GOAWAY_DUE, GOAWAY_SENT } goaway;
 	/* The client's HTTP/2 PING that we have not acknowledged yet, and its payload. */
 	enum { PING_NONE, PING_RECEIVED, PING_OVERDUE } ping;
 	u8 ping_data[8];
 
 	struct list_head calls;
 	struct list_head runnable;	/* calls that call_run_all() must process */
-	struct list_head waiting;	/* calls whose request is held back by a resource limit */
+	struct list_head waiting;	/* calls that wait for one of @requests to end */
 	/* Calls that wait for permission to buffer more than SMALL_INPUT bytes of input. */
 	struct list_head wait_large;
-	u32 executing, weight, large, watchers;
-	/*
-	 * @buffered counts all bytes that the connection's calls buffer. @unread is the part of it
-	 * that consists of responses not sent yet.
-	 */
-	size_t buffered, unread;
-	/* Set while a call is paused because the client has left too many bytes unread. */
-	bool throttled;
+	u32 executing, large, watchers;
+	u32 requests;			/* unary calls that are executing or not read completely */
+	u32 admitted[SIZE_CLASSES];	/* those of them that have a large response */
 };
 
 struct call {
@@ -179,22 +186,27 @@ struct call {
 	bool detached;			/* the client has gone, or has the whole response */
 
 	/* Taken from the request's HTTP headers. */
-	char path[80];
-	bool post, grpc, has_origin, needs_leader;
+	char path[160];
+	const char *query;		/* what followed the '?' in @path */
+	bool post, head, grpc, has_origin, needs_leader;
 	u64 began_at, deadline;		/* @deadline is from grpc-timeout; 0: none */
 
 	struct buf in;
 	struct json_scan scan;
 	bool in_ended, large;
+	u64 input_at;			/* when input last arrived or was allowed */
 	u32 received;			/* number of request messages received */
 	ProtobufCMessage *request;	/* the request that is decoded but not yet executed */
 	size_t request_len;
-	u32 weight, executing;
+	u32 executing;
+	bool counted;			/* in conn->requests */
+	enum size_class size;
+	bool held;			/* the response waits for admission */
+	size_t unadmitted;		/* its share of the same field in struct gateway */
 	void (*reply)(struct call *call, const struct pbft_mvcc_response *res);
 	struct watch_stream *watches;
 
-	struct buf out;
-	size_t out_at;
+	struct output out;
 	bool responding;		/* the protocol has sent the response's headers */
 	bool finished;			/* there will be no more output */
 	u32 sent;			/* number of response messages sent */
@@ -202,27 +214,41 @@ struct call {
 	const char *content_type;
 	enum grpc_code code;
 	char *error;
-	size_t buffered, unread;	/* this call's share of the same fields in struct conn */
+	size_t input_bytes;		/* what call_account() has counted */
 };
 
-/* ---- conn.c, tls.c --------------------------------------------------------------- */
+/* ---- conn.c, limits.c, tls.c ----------------------------------------------------- */
 
-void conn_accept(struct gateway *g, int listener);
 /* Serve the connected, non-blocking socket @fd. */
-void conn_add(struct gateway *g, int fd, bool tls);
+void conn_add(struct gateway *g, int fd, const struct peer *peer, bool probe);
+/* Close the socket. A later conn_run_ready() frees the connection. */
+void conn_drop(struct conn *c);
+void conn_abort_call(struct call *call);
 void conn_event(struct conn *c, u32 events);
 void conn_schedule(struct conn *c);
 /* Serve each connection that has pending work once. */
 void conn_run_ready(struct gateway *g);
-/*
- * Close connections that hold too much memory or do not complete their handshake, and send delayed
- * PING acknowledgments.
- */
+/* Run the timers of handshakes, PINGs, vanished peers and the gateway's stop. */
 void conn_tick(struct gateway *g, u64 now);
+/* Fail the calls that the cluster has not answered. */
+void conn_give_up(struct gateway *g);
 void conn_close_all(struct gateway *g);
 
-/* Create the server's TLS context from these files. Return NULL after reporting an error. */
-SSL_CTX *tls_open(const char *cert, const char *key, const char *client_ca);
+/* Accept waiting connections. Return true if there may be more. */
+bool limits_accept(struct gateway *g, int listener, bool probe);
+/* End the calls and connections that hold too much memory without progress. */
+void limits_tick(struct gateway *g, u64 now);
+/* Bring the buffers below BUFFERED_MAX. */
+void limits_enforce(struct gateway *g);
+
+/* Load the server's TLS files. Return NULL after reporting an error. */
+struct tls *tls_open(const char *cert, const char *key, const char *client_ca);
+void tls_close(struct tls *tls);
+/* Load the files again if they have changed, and log it if the certificate is not valid. */
+void tls_refresh(struct tls *tls);
+/* Return when the server's certificate expires, in seconds since 1970. */
+u64 tls_expiry(const struct tls *tls);
+bool tls_accept(struct conn *c);
 /* Read from or write to a TLS connection, with the return values of recv() and send(). */
 ssize_t tls_read(struct conn *c, void *data, size_t len);
 ssize_t tls_write(struct conn *c, const void *data, size_t len);
@@ -241,8 +267,8 @@ void call_input(struct call *call, const u8 *data, size_t len);
 void call_input_end(struct call *call);
 /* Return how many more bytes of input the call can take now. */
 size_t call_input_space(const struct call *call);
-/* Called when the HTTP layer has consumed @len bytes of the call's output. */
-void call_output_taken(struct call *call, size_t len);
+/* Move @len bytes of the call's output to @to, or discard them if that is NULL. */
+void call_output_take(struct call *call, u8 *to, size_t len);
 /* Called when the HTTP layer no longer refers to the call, so that it may be freed. */
 void call_detach(struct call *call);
 void call_wake(struct call *call);
@@ -251,21 +277,40 @@ bool call_run_all(struct conn *c);
 
 static inline size_t call_unread(const struct call *call)
 {
-	return call->out.len - call->out_at;
+	return call->out.unread;
 }
+
+static inline bool call_is_stream(const struct call *call)
+{
+	return call->method && call->method->stream;
+}
+
+/* ---- admit.c --------------------------------------------------------------------- */
+
+/* Decide for the call's response, like a pbft_mvcc_admit_fn. */
+int admit_response(struct call *call, size_t bytes, bool complete);
+/* Called when the cluster has answered the call, and when the call is freed. */
+void admit_answered(struct call *call);
+void admit_release(struct call *call);
 
 /* ---- reply.c: called by the handlers of methods ---------------------------------- */
 
-/* Update the sums of buffered bytes after a change of the call's buffers. */
+/* Update the sum of buffered bytes after a change of the call's input. */
 void call_account(struct call *call);
 /* Submit @rq to the cluster, and later pass the response to @reply. An error ends the call. */
 void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 		 void (*reply)(struct call *call, const struct pbft_mvcc_response *res));
 /* Send @message, with @revision in its header. This also ends the call, unless it is a stream. */
 void call_send(struct call *call, void *message, s64 revision);
-/* End the call for a plain HTTP page, whose body the caller has written to call->out. */
+/* The two halves of call_send(), between which the caller may append further encoded fields. */
+void call_begin_message(struct call *call, void *message, s64 revision);
+void call_end_message(struct call *call);
+/* End the call for a plain HTTP page, whose body the caller has written to call->out.next. */
 void call_send_page(struct call *call, int http_status, const char *content_type);
 void call_finish(struct call *call, enum grpc_code code, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
+/* Like call_finish(), for a call that the gateway does not serve. This logs the reason. */
+void call_refuse(struct call *call, enum grpc_code code, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
 /* End the call with etcd's code and text for an error of <pbft/mvcc.h> or an enum gateway_error. */
 void call_fail(struct call *call, int err);
@@ -275,13 +320,14 @@ const char *http_status_text(int status);
 
 extern const struct method methods[];	/* ends with an entry without a handler */
 const struct method *method_find(const struct call *call);
+/* Say what to use instead of the unimplemented method at @path, or return "". */
+const char *method_advice(const char *path);
 
 void kv_range(struct call *call, const void *request);
 void kv_put(struct call *call, const void *request);
 void kv_delete(struct call *call, const void *request);
 void kv_txn(struct call *call, const void *request);
 void kv_compact(struct call *call, const void *request);
-u32 kv_weigh(const void *request);
 
 void lease_grant(struct call *call, const void *request);
 void lease_revoke(struct call *call, const void *request);
@@ -292,8 +338,8 @@ void lease_list(struct call *call, const void *request);
 void watch_handle(struct call *call, const void *request);
 /* Return true while the stream's next message has to wait for the creation of a watch. */
 bool watch_is_busy(const struct call *call);
-/* Resume the stream's paused watches if the client has read enough of their output. */
-void watch_resume(struct call *call);
+/* Pause or resume the stream's watches, according to how much its client has left to read. */
+void watch_regulate(struct call *call);
 void watch_close(struct call *call);
 /*
  * Send the pending progress notifications of watches that have delivered all events up to the
@@ -302,14 +348,24 @@ void watch_close(struct call *call);
 void watch_report_progress(struct gateway *g);
 void watch_tick(struct gateway *g, u64 now);
 
+/* Which events a watcher gets, and how. */
+struct event_options {
+	s64 id;
+	s64 compacted;		/* as in etcd, events up to this revision have no previous version */
+	bool no_put, no_delete, fragment;
+};
+
+/* Send the events of @u. Return the revision of the last one that was sent, or 0. */
+s64 events_send(struct call *call, const struct event_options *o, const struct pbft_mvcc_update *u);
+
 void status_status(struct call *call, const void *request);
 void status_members(struct call *call, const void *request);
 void status_alarm(struct call *call, const void *request);
 void status_nothing(struct call *call, const void *request);
 void status_authenticate(struct call *call, const void *request);
-void status_version(struct call *call, const void *request);
-void status_health(struct call *call, const void *request);
 
+void health_version(struct call *call, const void *request);
+void health_check(struct call *call, const void *request);
 void metrics_page(struct call *call, const void *request);
 void metrics_count(struct call *call);
 
@@ -318,8 +374,17 @@ void metrics_count(struct call *call);
 extern const struct pbft_mvcc_request read_status;
 
 void gateway_init(struct gateway *g);
-/* Record the outcome of a request to the cluster. */
+/* Record an answer of the cluster, or its absence. */
 void monitor_result(struct gateway *g, int err, s64 revision);
+/* The same for a request, whose response @res is NULL after an error. */
+void monitor_response(struct gateway *g, int err, const struct pbft_mvcc_response *res);
+/* Say why the cluster does not serve this gateway. The text is valid until the next call. */
+const char *monitor_explain(struct gateway *g);
 void monitor_tick(struct gateway *g, u64 now);
+
+static inline bool store_is_full(const struct gateway *g)
+{
+	return g->full || g->write_refused;
+}
 
 #endif /* PBFT_GATEWAY_ETCD_GATEWAY_H */

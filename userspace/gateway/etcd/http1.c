@@ -7,7 +7,7 @@
 #include "gateway.h"
 
 struct text {
-	char s[96];	/* longer texts are truncated; no relevant header is that long */
+	char s[HEADER_MAX];
 	size_t len;
 };
 
@@ -17,7 +17,7 @@ struct http1 {
 	struct text name, value;
 	bool in_value;
 	bool complete;		/* the whole request has been received */
-	bool keep_alive, chunked, head, send_continue, malformed;
+	bool keep_alive, chunked, send_continue, malformed;
 	size_t chunk_left;
 };
 
@@ -79,7 +79,6 @@ static int on_headers(http_parser *p)
 	end_header(h);
 	h->keep_alive = http_should_keep_alive(p);
 	h->chunked = p->http_major == 1 && p->http_minor;
-	h->head = p->method == HTTP_HEAD;
 	call_header(h->call, ":method", method, strlen(method));
 	call_begin(h->call);
 	return 0;
@@ -134,6 +133,9 @@ static ssize_t http1_receive(struct conn *c, const u8 *data, size_t len)
 		return 0;
 	used = http_parser_execute(&h->parser, &settings, (const char *)data, len);
 	h->malformed = HTTP_PARSER_ERRNO(&h->parser) != HPE_OK && !h->complete;
+	if (h->malformed)
+		peer_log(&c->peer, "the connection is closed: its request is not HTTP/1.1: %s",
+			 http_errno_description(HTTP_PARSER_ERRNO(&h->parser)));
 	return used;
 }
 
@@ -151,7 +153,8 @@ static void add_head(struct conn *c, struct http1 *h)
 
 	buf_printf(&c->out, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\n", call->http_status,
 		   http_status_text(call->http_status), call->content_type);
-	if (call->method && call->method->stream) {
+	h->keep_alive &= !c->g->stopping_since;
+	if (call_is_stream(call)) {
 		h->keep_alive &= h->chunked;
 		if (h->chunked)
 			buf_printf(&c->out, "Transfer-Encoding: chunked\r\n");
@@ -161,9 +164,9 @@ static void add_head(struct conn *c, struct http1 *h)
 	}
 	buf_printf(&c->out, "Connection: %s\r\n\r\n", h->keep_alive ? "keep-alive" : "close");
 	call->responding = true;
-	if (h->head) {
+	if (call->head) {
 		h->chunked = false;
-		call_output_taken(call, call_unread(call));
+		call_output_take(call, NULL, call_unread(call));
 	}
 }
 
@@ -174,22 +177,19 @@ static void add_head(struct conn *c, struct http1 *h)
 static void add_body(struct conn *c, struct http1 *h)
 {
 	struct call *call = h->call;
-	const u8 *data = call->out.data + call->out_at, *end;
 	size_t len = min_t(size_t, call_unread(call), CONN_WRITE);
 
 	if (h->chunked && !h->chunk_left) {
-		end = memchr(data, '\n', call_unread(call));
-		h->chunk_left = end ? (size_t)(end + 1 - data) : call_unread(call);
+		h->chunk_left = output_message_len(&call->out);
 		buf_printf(&c->out, "%zx\r\n", h->chunk_left);
 	}
 	if (h->chunked) {
 		len = min(len, h->chunk_left);
 		h->chunk_left -= len;
 	}
-	buf_add(&c->out, data, len);
+	call_output_take(call, buf_extend(&c->out, len), len);
 	if (h->chunked && !h->chunk_left)
 		buf_add(&c->out, "\r\n", 2);
-	call_output_taken(call, len);
 }
 
 static bool http1_produce(struct conn *c)
@@ -199,7 +199,7 @@ static bool http1_produce(struct conn *c)
 
 	if (h->malformed && !c->closing && !(call && call->responding))
 		buf_printf(&c->out, "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n");
-	c->closing |= h->malformed;
+	c->closing |= h->malformed || (!call && c->g->stopping_since);
 	if (!call || c->closing)
 		return true;
 	if (h->send_continue && !h->complete && (call->method || call->finished)) {
@@ -227,6 +227,12 @@ static bool http1_produce(struct conn *c)
 	return true;
 }
 
+/* HTTP/1.1 can end a call early only with its connection. */
+static bool http1_abort(struct call *call)
+{
+	return false;
+}
+
 static void http1_close(struct conn *c)
 {
 	free(c->session);
@@ -234,5 +240,5 @@ static void http1_close(struct conn *c)
 }
 
 const struct protocol http1_protocol = {
-	http1_open, http1_receive, http1_update, http1_produce, http1_close,
+	http1_open, http1_receive, http1_update, http1_produce, http1_abort, http1_close,
 };

@@ -10,7 +10,7 @@
 
 #define CONN_WINDOW	(4 * MIB)
 /* Disconnect a client that lets more than this many outgoing frames queue up by not reading. */
-#define QUEUED_MAX	(8 * STREAMS_MAX)
+#define QUEUED_MAX	(2 * STREAMS_MAX)
 
 static struct call *call_of(nghttp2_session *s, s32 stream_id)
 {
@@ -64,9 +64,12 @@ static int on_ping(struct conn *c, const nghttp2_ping *ping)
 static int on_frame(nghttp2_session *s, const nghttp2_frame *f, void *conn)
 {
 	struct call *call = call_of(s, f->hd.stream_id);
+	struct conn *c = conn;
 
 	if (f->hd.type == NGHTTP2_PING && !(f->hd.flags & NGHTTP2_FLAG_ACK))
-		return on_ping(conn, &f->ping);
+		return on_ping(c, &f->ping);
+	if (f->hd.type == NGHTTP2_PING && c->goaway == GOAWAY_ANNOUNCED)
+		c->goaway = GOAWAY_DUE;
 	if (!call || (f->hd.type != NGHTTP2_HEADERS && f->hd.type != NGHTTP2_DATA))
 		return 0;
 	if (is_request(f))
@@ -86,9 +89,28 @@ static int on_data(nghttp2_session *s, u8 flags, s32 stream_id, const u8 *data, 
 	return nghttp2_session_consume_connection(s, len) ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
 }
 
-/* After a complete response, tell a client that is still sending to stop. */
+/* nghttp2 refuses streams and connections by itself, which shows only in the frames that it sends. */
+static void log_refusal(struct conn *c, const nghttp2_frame *f)
+{
+	if (f->hd.type == NGHTTP2_GOAWAY && f->goaway.error_code)
+		peer_log(&c->peer, "the connection is closed: HTTP/2 %s %.*s",
+			 nghttp2_http2_strerror(f->goaway.error_code), (int)f->goaway.opaque_data_len,
+			 (const char *)f->goaway.opaque_data ?: "");
+	if (f->hd.type == NGHTTP2_RST_STREAM && f->rst_stream.error_code &&
+	    f->rst_stream.error_code != NGHTTP2_INTERNAL_ERROR)
+		peer_log(&c->peer, "a call is refused: HTTP/2 %s",
+			 nghttp2_http2_strerror(f->rst_stream.error_code));
+}
+
 static int on_frame_sent(nghttp2_session *s, const nghttp2_frame *f, void *conn)
 {
+	struct conn *c = conn;
+
+	log_refusal(c, f);
+	/* The PING would overtake the GOAWAY if both were queued together. */
+	if (f->hd.type == NGHTTP2_GOAWAY && c->goaway == GOAWAY_ANNOUNCED)
+		nghttp2_submit_ping(s, 0, NULL);
+	/* After a complete response, tell a client that is still sending to stop. */
 	if ((f->hd.type == NGHTTP2_HEADERS || f->hd.type == NGHTTP2_DATA) &&
 	    f->hd.flags & NGHTTP2_FLAG_END_STREAM &&
 	    !nghttp2_session_get_stream_remote_close(s, f->hd.stream_id))
@@ -135,15 +157,15 @@ static size_t add_status(nghttp2_nv *nv, struct grpc_status *text, const struct 
 static ssize_t read_body(nghttp2_session *s, s32 stream_id, u8 *data, size_t len, u32 *flags,
 			 nghttp2_data_source *source, void *conn)
 {
-	struct call *call = source->ptr;
+	struct call *call = call_of(s, stream_id);
 	struct grpc_status text;
 	nghttp2_nv nv[2];
 
+	if (!call)
+		return NGHTTP2_ERR_DEFERRED;
 	len = min(len, call_unread(call));
-	if (len) {
-		memcpy(data, call->out.data + call->out_at, len);
-		call_output_taken(call, len);
-	}
+	if (len)
+		call_output_take(call, data, len);
 	if (!call->finished || call_unread(call))
 		return len ? (ssize_t)len : NGHTTP2_ERR_DEFERRED;
 	*flags |= NGHTTP2_DATA_FLAG_EOF;
@@ -157,7 +179,7 @@ static ssize_t read_body(nghttp2_session *s, s32 stream_id, u8 *data, size_t len
 
 static bool respond(nghttp2_session *s, struct call *call)
 {
-	const nghttp2_data_provider body = { .source.ptr = call, .read_callback = read_body };
+	const nghttp2_data_provider body = { .read_callback = read_body };
 	const bool trailers_only = call->grpc && !call_unread(call);
 	struct grpc_status text;
 	nghttp2_nv nv[4];
@@ -170,7 +192,8 @@ static bool respond(nghttp2_session *s, struct call *call)
 	if (trailers_only)
 		n += add_status(nv + n, &text, call);
 	call->responding = true;
-	return !nghttp2_submit_response(s, call->stream_id, nv, n, trailers_only ? NULL : &body);
+	return !nghttp2_submit_response(s, call->stream_id, nv, n,
+					trailers_only || call->head ? NULL : &body);
 }
 
 static bool http2_update(struct call *call)
@@ -189,13 +212,22 @@ static bool http2_update(struct call *call)
 	return nghttp2_session_resume_data(s, call->stream_id) != NGHTTP2_ERR_NOMEM;
 }
 
+/* etcd's clients resume a watch after this error, and repeat no write. */
+static bool http2_abort(struct call *call)
+{
+	nghttp2_session *s = call->conn->session;
+
+	nghttp2_session_set_stream_user_data(s, call->stream_id, NULL);
+	call_detach(call);
+	return !nghttp2_submit_rst_stream(s, 0, call->stream_id, NGHTTP2_INTERNAL_ERROR);
+}
+
 /* ---- the connection -------------------------------------------------------------- */
 
 static bool http2_open(struct conn *c)
 {
 	static const nghttp2_settings_entry settings[] = {
 		{ NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, STREAMS_MAX },
-		{ NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, SMALL_INPUT },
 	};
 	nghttp2_session_callbacks *cb = NULL;
 	nghttp2_option *option = NULL;
@@ -211,6 +243,10 @@ static bool http2_open(struct conn *c)
 		nghttp2_option_set_no_auto_window_update(option, 1);
 		nghttp2_option_set_no_auto_ping_ack(option, 1);
 		nghttp2_option_set_no_closed_streams(option, 1);
+		/* Some of etcd's clients send an invalid :authority. We pass no header on. */
+		nghttp2_option_set_no_http_messaging(option, 1);
+		/* Clients end each stream by a reset. A canceled request still counts in c->requests. */
+		nghttp2_option_set_stream_reset_rate_limit(option, U32_MAX, U32_MAX);
 		if (!nghttp2_session_server_new2(&s, cb, c, option))
 			c->session = s;
 	}
@@ -222,10 +258,13 @@ static bool http2_open(struct conn *c)
 
 static ssize_t http2_receive(struct conn *c, const u8 *data, size_t len)
 {
-	if (nghttp2_session_mem_recv(c->session, data, len) < 0 ||
-	    nghttp2_session_get_outbound_queue_size(c->session) > QUEUED_MAX)
-		return -1;
-	return len;
+	const ssize_t used = nghttp2_session_mem_recv(c->session, data, len);
+
+	if (used >= 0 && nghttp2_session_get_outbound_queue_size(c->session) <= QUEUED_MAX)
+		return len;
+	peer_log(&c->peer, "the connection is closed: %s",
+		 used < 0 ? nghttp2_strerror(used) : "the client does not read");
+	return -1;
 }
 
 static bool serialize_frames(struct conn *c)
@@ -249,8 +288,29 @@ static bool ping_is_due(const struct conn *c)
 	return c->ping == PING_OVERDUE || (c->ping == PING_RECEIVED && (c->out.len || !c->executing));
 }
 
+/*
+ * Stop as in RFC 9113, 6.8. The first GOAWAY forbids new calls. After a round trip those that were
+ * under way have arrived, and the second GOAWAY names the last of them.
+ */
+static int go_away(struct conn *c)
+{
+	nghttp2_session *s = c->session;
+
+	if (c->goaway == GOAWAY_NONE) {
+		c->goaway = GOAWAY_ANNOUNCED;
+		return nghttp2_submit_shutdown_notice(s);
+	}
+	if (c->goaway != GOAWAY_DUE)
+		return 0;
+	c->goaway = GOAWAY_SENT;
+	return nghttp2_submit_goaway(s, 0, nghttp2_session_get_last_proc_stream_id(s), NGHTTP2_NO_ERROR,
+				     NULL, 0);
+}
+
 static bool http2_produce(struct conn *c)
 {
+	if (c->g->stopping_since && go_away(c))
+		return false;
 	if (!serialize_frames(c) || (ping_is_due(c) && (acknowledge_ping(c) || !serialize_frames(c))))
 		return false;
 	c->closing = !nghttp2_session_want_read(c->session) &&
@@ -265,5 +325,5 @@ static void http2_close(struct conn *c)
 }
 
 const struct protocol http2_protocol = {
-	http2_open, http2_receive, http2_update, http2_produce, http2_close,
+	http2_open, http2_receive, http2_update, http2_produce, http2_abort, http2_close,
 };

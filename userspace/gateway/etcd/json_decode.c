@@ -16,6 +16,20 @@
 
 typedef const struct ProtobufCMessageDescriptor *message_type;
 
+/* Follow the number to which @c may belong. Return false if that is below -2^63. */
+static bool scan_number(struct json_scan *s, u8 c)
+{
+	if (!isdigit(c)) {
+		s->number = 0;
+		s->negative = c == '-';
+		return true;
+	}
+	if (s->negative && s->number > ((1ull << 63) - (c - '0')) / 10)
+		return false;
+	s->number = 10 * s->number + (c - '0');
+	return true;
+}
+
 ssize_t json_scan(struct json_scan *s, const u8 *data, size_t len)
 {
 	while (s->at < len) {
@@ -27,6 +41,8 @@ ssize_t json_scan(struct json_scan *s, const u8 *data, size_t len)
 		} else if (!s->depth && c != '{') {
 			if (!isspace(c))
 				return -EBADMSG;
+		} else if (!scan_number(s, c)) {
+			return -ERANGE;
 		} else if (c == '"') {
 			s->in_string = true;
 		} else if (c == '{' || c == '[' || c == ',') {
@@ -56,13 +72,18 @@ static void put_varint(struct buf *b, u64 v)
 	} while (v);
 }
 
-/* Accept both the standard and the URL-safe base64 alphabet, with or without padding. */
+static bool is_line_break(char c)
+{
+	return c == '\n' || c == '\r';
+}
+
+/* Accept the standard and the URL-safe base64 alphabet, with or without padding and line breaks. */
 static bool decode_base64(struct buf *out, const char *text, size_t len)
 {
 	u32 bits = 0, n = 0;
 	u8 *p;
 
-	while (len && text[len - 1] == '=')
+	while (len && (text[len - 1] == '=' || is_line_break(text[len - 1])))
 		len--;
 	p = buf_extend(out, len * 3 / 4);
 	for (size_t i = 0; p && i < len; i++) {
@@ -71,6 +92,8 @@ static bool decode_base64(struct buf *out, const char *text, size_t len)
 			      c >= '0' && c <= '9' ? c - '0' + 52 : c == '+' || c == '-' ? 62 :
 			      c == '/' || c == '_' ? 63 : -1;
 
+		if (is_line_break(c))
+			continue;
 		if (v < 0)
 			return false;
 		bits = bits << 6 | v;
@@ -80,7 +103,9 @@ static bool decode_base64(struct buf *out, const char *text, size_t len)
 			*p++ = bits >> n;
 		}
 	}
-	return len % 4 != 1;
+	if (p)
+		out->len = p - out->data;
+	return n != 6;
 }
 
 static bool decode_number(u64 *v, const ProtobufCFieldDescriptor *f, struct json_object *o)
@@ -104,6 +129,9 @@ static bool decode_number(u64 *v, const ProtobufCFieldDescriptor *f, struct json
 	errno = 0;
 	*v = f->type == PROTOBUF_C_TYPE_UINT64 ? strtoull(text, &end, 10) :
 		(u64)strtoll(text, &end, 10);
+	if (f->type == PROTOBUF_C_TYPE_UINT64 ? !!strchr(text, '-') :
+	    f->type == PROTOBUF_C_TYPE_ENUM && (s64)*v != (s32)*v)
+		return false;
 	return !errno && end != text && !*end;
 }
 
@@ -181,10 +209,20 @@ static const char *expected(const ProtobufCFieldDescriptor *f)
 
 static bool decode_message(struct buf *wire, message_type type, struct json_object *o, char *err)
 {
+	const char *chosen = NULL;	/* no message has more than one oneof */
+
 	for (u32 i = 0; i < type->n_fields; i++) {
 		const ProtobufCFieldDescriptor *f = &type->fields[i];
 		struct json_object *value = find_field(o, f->name);
 
+		if (value && f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
+			if (chosen) {
+				snprintf(err, JSON_ERROR_MAX, "the fields \"%s\" and \"%s\" exclude each other",
+					 chosen, f->name);
+				return false;
+			}
+			chosen = f->name;
+		}
 		if (!value || decode_field(wire, f, value, err))
 			continue;
 		if (!*err)

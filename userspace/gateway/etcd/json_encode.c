@@ -100,12 +100,11 @@ static void encode_array(struct buf *out, const ProtobufCFieldDescriptor *f, con
 	buf_add(out, "]", 1);
 }
 
-void json_encode(struct buf *out, const ProtobufCMessage *m)
+void json_encode_fields(struct buf *out, const ProtobufCMessage *m)
 {
 	const ProtobufCMessageDescriptor *type = m->descriptor;
 	const char *separator = "";
 
-	buf_add(out, "{", 1);
 	for (u32 i = 0; i < type->n_fields; i++) {
 		const ProtobufCFieldDescriptor *f = &type->fields[i];
 		const void *value = (const u8 *)m + f->offset;
@@ -123,5 +122,11 @@ void json_encode(struct buf *out, const ProtobufCMessage *m)
 		else
 			encode_value(out, f, value);
 	}
+}
+
+void json_encode(struct buf *out, const ProtobufCMessage *m)
+{
+	buf_add(out, "{", 1);
+	json_encode_fields(out, m);
 	buf_add(out, "}", 1);
 }

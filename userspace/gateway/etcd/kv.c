@@ -136,36 +136,6 @@ static int from_txn(struct pbft_mvcc_request *rq, const Pb__Txn *m, struct scrat
 	return err;
 }
 
-static u32 weigh_ops(Pb__Op *const *ops, size_t count)
-{
-	u32 sum = 0;
-
-	/*
-	 * The pointers to all kinds of request share one union, so request_txn points to the
-	 * request whatever its kind.
-	 */
-	for (size_t i = 0; i < count; i++)
-		sum += ops[i]->kind_case ? kv_weigh(ops[i]->request_txn) : 0;
-	return sum;
-}
-
-u32 kv_weigh(const void *request)
-{
-	const ProtobufCMessageDescriptor *type = ((const ProtobufCMessage *)request)->descriptor;
-	const Pb__Delete *delete = request;
-	const Pb__Range *range = request;
-	const Pb__Txn *txn = request;
-
-	if (type == &pb__range__descriptor)
-		return range->count_only ? 0 : range->range_end.len ? WEIGHT_RANGE : 1;
-	if (type == &pb__put__descriptor)
-		return !!((const Pb__Put *)request)->prev_kv;
-	if (type == &pb__delete__descriptor)
-		return !delete->prev_kv ? 0 : delete->range_end.len ? WEIGHT_RANGE : 1;
-	return min_t(u32, WEIGHT_RANGE, max(weigh_ops(txn->success, txn->n_success),
-					    weigh_ops(txn->failure, txn->n_failure)));
-}
-
 /* ---- replies: the caller must check scratch.failed before it uses one ------------ */
 
 static void *new_message(struct scratch *s, const ProtobufCMessageDescriptor *type)
@@ -257,8 +227,6 @@ static void reply(struct call *call, const struct pbft_mvcc_response *res)
 	struct scratch s = { 0 };
 	void *message = to_reply(res, &s);
 
-	if (res->type == PBFT_MVCC_PUT)
-		call->conn->g->no_space = false;
 	if (s.failed)
 		call_fail(call, -ENOMEM);
 	else

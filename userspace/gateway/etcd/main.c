@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* pbft-etcd: a gateway for etcd's clients. This file has the options and the event loop. */
 #include <malloc.h>
-#include <openssl/ssl.h>
 #include <stdlib.h>
 
 #include "gateway.h"
@@ -20,7 +19,9 @@ static const char usage[] =
 "                       require TLS\n"
 "      --tls-cert FILE, --tls-key FILE, --tls-client-ca FILE\n"
 "                       use TLS on TCP ports, and require client certificates signed by\n"
-"                       this CA\n"
+"                       this CA; the files are read again when they change\n"
+"      --listen-metrics ADDRESS\n"
+"                       also serve /health and /metrics on [ADDRESS:]PORT, without TLS\n"
 "      --advertise-client-url URL\n"
 "                       URL to report in the member list; default: the address that the\n"
 "                       client connected to\n"
@@ -52,12 +53,46 @@ static bool open_tls(struct gateway *g)
 	return g->tls;
 }
 
+static bool accept_from(struct gateway *g, const struct runtime *rt, int listener)
+{
+	return limits_accept(g, rt->listeners[listener], listener == rt->where.count);
+}
+
+/* Closing a listener resets the connections that wait in it, so accept those first. */
+static void begin_stop(struct gateway *g, struct runtime *rt, u64 now)
+{
+	for (int i = 0; i < rt->n_listeners; i++)
+		while (accept_from(g, rt, i) && now_ns() < now + TICK)
+			;
+	runtime_stop_listening(rt);
+	g->stopping_since = now;
+}
+
+static bool has_stopped(const struct gateway *g, const struct runtime *rt)
+{
+	return g->failed || (rt->stop_by && (!g->n_conns || now_ns() >= rt->stop_by + LINGER_TIME));
+}
+
+static void tick(struct gateway *g, struct runtime *rt, u64 now)
+{
+	if (rt->stop_by && !g->stopping_since)
+		begin_stop(g, rt, now);
+	if (rt->stop_by && now >= rt->stop_by)
+		conn_give_up(g);
+	if (g->tls)
+		tls_refresh(g->tls);
+	conn_tick(g, now);
+	limits_tick(g, now);
+	monitor_tick(g, now);
+	watch_tick(g, now);
+}
+
 static int loop(struct gateway *g, struct runtime *rt)
 {
 	struct epoll_event events[128];
 	u64 ticked_at = 0, now;
 
-	while (!runtime_stopped() && !g->failed) {
+	while (!has_stopped(g, rt)) {
 		const u64 tick_at = ticked_at + (g->n_conns ? TICK : 10 * TICK);
 		const u64 deadline = list_empty(&g->ready) ? pbft_mvcc_deadline(g->mvcc) : 0;
 		const int n = runtime_wait(rt, events, ARRAY_SIZE(events), min(deadline, tick_at));
@@ -68,21 +103,20 @@ static int loop(struct gateway *g, struct runtime *rt)
 			const int listener = runtime_listener(rt, &events[i]);
 
 			if (listener >= 0)
-				conn_accept(g, rt->listeners[listener]);
+				accept_from(g, rt, listener);
 			else if (events[i].data.ptr)
 				conn_event(events[i].data.ptr, events[i].events);
 		}
 		conn_run_ready(g);
 		pbft_mvcc_poll(g->mvcc, 0);
 		now = now_ns();
-		if (now >= tick_at) {
+		if (now >= tick_at || (rt->stop_by && !g->stopping_since)) {
 			ticked_at = now;
-			conn_tick(g, now);
-			monitor_tick(g, now);
-			watch_tick(g, now);
+			tick(g, rt, now);
 		}
 		watch_report_progress(g);
 		conn_run_ready(g);
+		limits_enforce(g);
 	}
 	if (!g->failed)
 		return EXIT_DONE;
@@ -107,6 +141,7 @@ static int serve(struct gateway *g, struct runtime *rt)
 	ret = loop(g, rt);
 	conn_close_all(g);
 	pbft_mvcc_close(g->mvcc);
+	g->mvcc = NULL;
 	conn_run_ready(g);
 	return ret;
 }
@@ -120,6 +155,7 @@ int main(int argc, char **argv)
 		{ "tls-cert", .value = &tls_cert },
 		{ "tls-key", .value = &tls_key },
 		{ "tls-client-ca", .value = &tls_client_ca },
+		{ "listen-metrics", .value = &rt.metrics },
 		{ "advertise-client-url", .parse = parse_url, .to = &g->advertise },
 		{ "auto-compaction-retention", .number = &g->retention,
 		  .range = TIME_IN(HOUR, 0, TIME_LIMIT) },
@@ -141,6 +177,6 @@ int main(int argc, char **argv)
 	if (open_tls(g) && runtime_open(&rt, g->tls ? NULL : needs_tls))
 		ret = serve(g, &rt);
 	runtime_close(&rt);
-	SSL_CTX_free(g->tls);
+	tls_close(g->tls);
 	return ret;
 }

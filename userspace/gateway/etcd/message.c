@@ -82,6 +82,14 @@ int message_unpack(ProtobufCMessage **m, const ProtobufCMessageDescriptor *type,
 	return *m ? 0 : -EBADMSG;
 }
 
+void message_pack(struct buf *out, const ProtobufCMessage *m)
+{
+	u8 *p = buf_extend(out, protobuf_c_message_get_packed_size(m));
+
+	if (p)
+		protobuf_c_message_pack(m, p);
+}
+
 /* Each allocation begins with a pointer to the previous one, so that scratch_free() finds all. */
 void *scratch_alloc(struct scratch *s, size_t count, size_t size)
 {

@@ -23,6 +23,7 @@
 /* Decode a protocol buffer. Return 0, -E2BIG if it exceeds the limits above, or -EBADMSG. */
 int message_unpack(ProtobufCMessage **m, const ProtobufCMessageDescriptor *type, const u8 *data,
 		   size_t len);
+void message_pack(struct buf *out, const ProtobufCMessage *m);
 
 /* An arena for temporary allocations, which scratch_free() frees all at once. */
 struct scratch {
@@ -55,12 +56,14 @@ static inline ProtobufCBinaryData bytes_of(struct pbft_slice s)
 struct json_scan {
 	size_t at;
 	u32 depth, values;
-	bool in_string, escaped;
+	u64 number;		/* the magnitude of the number that is being read */
+	bool in_string, escaped, negative;
 };
 
 /*
  * Search @data, which may have grown since the last call, for the end of its first JSON object.
- * Return that object's length, 0 if it is incomplete, -E2BIG or -EBADMSG.
+ * Return that object's length, 0 if it is incomplete, -E2BIG, -EBADMSG, or -ERANGE for a number
+ * below -2^63, which json-c would take for that.
  */
 ssize_t json_scan(struct json_scan *s, const u8 *data, size_t len);
 
@@ -73,6 +76,8 @@ ssize_t json_scan(struct json_scan *s, const u8 *data, size_t len);
 bool json_decode(struct buf *wire, const ProtobufCMessageDescriptor *type, const u8 *data,
 		 size_t len, char err[JSON_ERROR_MAX]);
 void json_encode(struct buf *out, const ProtobufCMessage *m);
+/* Like json_encode(), but without the braces. */
+void json_encode_fields(struct buf *out, const ProtobufCMessage *m);
 void json_encode_string(struct buf *out, const char *text);
 
 #endif /* PBFT_GATEWAY_ETCD_MESSAGE_H */

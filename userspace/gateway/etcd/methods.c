@@ -4,50 +4,36 @@
 
 #define RENEWALS	64	/* limit on outstanding lease renewals per LeaseKeepAlive stream */
 
-static u32 weigh_list(const void *request)
-{
-	return WEIGHT_RANGE;
-}
-
-static u32 weigh_lifetime(const void *request)
-{
-	return ((const Pb__Lifetime *)request)->keys ? WEIGHT_RANGE : 0;
-}
-
 const struct method methods[METHODS_MAX] = {
-	{ "KV", "Range", "kv/range", NULL, &pb__range__descriptor, kv_range, kv_weigh, 0 },
-	{ "KV", "Put", "kv/put", NULL, &pb__put__descriptor, kv_put, kv_weigh, 0 },
-	{ "KV", "DeleteRange", "kv/deleterange", NULL, &pb__delete__descriptor, kv_delete,
-	  kv_weigh, 0 },
-	{ "KV", "Txn", "kv/txn", NULL, &pb__txn__descriptor, kv_txn, kv_weigh, 0 },
-	{ "KV", "Compact", "kv/compaction", NULL, &pb__compact__descriptor, kv_compact, NULL, 0 },
-	{ "Watch", "Watch", "watch", NULL, &pb__watch__descriptor, watch_handle, NULL, 1 },
-	{ "Lease", "LeaseGrant", "lease/grant", NULL, &pb__grant__descriptor, lease_grant,
-	  NULL, 0 },
+	{ "KV", "Range", "kv/range", NULL, &pb__range__descriptor, kv_range, 0 },
+	{ "KV", "Put", "kv/put", NULL, &pb__put__descriptor, kv_put, 0 },
+	{ "KV", "DeleteRange", "kv/deleterange", NULL, &pb__delete__descriptor, kv_delete, 0 },
+	{ "KV", "Txn", "kv/txn", NULL, &pb__txn__descriptor, kv_txn, 0 },
+	{ "KV", "Compact", "kv/compaction", NULL, &pb__compact__descriptor, kv_compact, 0 },
+	{ "Watch", "Watch", "watch", NULL, &pb__watch__descriptor, watch_handle, 1 },
+	{ "Lease", "LeaseGrant", "lease/grant", NULL, &pb__grant__descriptor, lease_grant, 0 },
 	{ "Lease", "LeaseRevoke", "lease/revoke", "kv/lease/revoke", &pb__lease__descriptor,
-	  lease_revoke, NULL, 0 },
+	  lease_revoke, 0 },
 	{ "Lease", "LeaseKeepAlive", "lease/keepalive", NULL, &pb__lease__descriptor, lease_renew,
-	  NULL, RENEWALS },
+	  RENEWALS },
 	{ "Lease", "LeaseTimeToLive", "lease/timetolive", "kv/lease/timetolive",
-	  &pb__lifetime__descriptor, lease_lifetime, weigh_lifetime, 0 },
+	  &pb__lifetime__descriptor, lease_lifetime, 0 },
 	{ "Lease", "LeaseLeases", "lease/leases", "kv/lease/leases", &pb__empty__descriptor,
-	  lease_list, weigh_list, 0 },
+	  lease_list, 0 },
 	{ "Cluster", "MemberList", "cluster/member/list", NULL, &pb__empty__descriptor,
-	  status_members, NULL, 0 },
+	  status_members, 0 },
 	{ "Maintenance", "Status", "maintenance/status", NULL, &pb__empty__descriptor,
-	  status_status, NULL, 0 },
-	{ "Maintenance", "Alarm", "maintenance/alarm", NULL, &pb__alarm__descriptor, status_alarm,
-	  NULL, 0 },
+	  status_status, 0 },
+	{ "Maintenance", "Alarm", "maintenance/alarm", NULL, &pb__alarm__descriptor, status_alarm, 0 },
 	{ "Maintenance", "Defragment", "maintenance/defragment", NULL, &pb__empty__descriptor,
-	  status_nothing, NULL, 0 },
-	{ "Auth", "AuthStatus", "auth/status", NULL, &pb__empty__descriptor, status_nothing,
-	  NULL, 0 },
+	  status_nothing, 0 },
+	{ "Auth", "AuthStatus", "auth/status", NULL, &pb__empty__descriptor, status_nothing, 0 },
 	{ "Auth", "Authenticate", "auth/authenticate", NULL, &pb__empty__descriptor,
-	  status_authenticate, NULL, 0 },
-	{ .path = "/version", .handle = status_version },
-	{ .path = "/health", .handle = status_health },
-	{ .path = "/readyz", .handle = status_health },
-	{ .path = "/livez", .handle = status_version },
+	  status_authenticate, 0 },
+	{ .path = "/version", .handle = health_version },
+	{ .path = "/health", .handle = health_check },
+	{ .path = "/readyz", .handle = health_check },
+	{ .path = "/livez", .handle = health_version },
 	{ .path = "/metrics", .handle = metrics_page },
 };
 
@@ -75,4 +61,30 @@ const struct method *method_find(const struct call *call)
 			return m;
 	}
 	return NULL;
+}
+
+const char *method_advice(const char *path)
+{
+	/* Parts of the gRPC and JSON paths, in any case. */
+	static const struct {
+		const char *part, *advice;
+	} table[] = {
+		{ "snapshot", ": run \"pbftctl snapshot save\" on a replica's machine" },
+		{ "hash", ": the replicas compare their states themselves, and \"pbftctl doctor\" shows the result" },
+		{ "leader", ": run \"pbftctl step-down\" on the primary's machine" },
+		{ "member", ": change the replicas with \"pbftctl invite\" or \"pbftctl change\"" },
+		{ "downgrade", ": the cluster version never falls; \"pbftctl members\" shows it" },
+		{ "auth", ": use client certificates, and add or revoke keys with \"pbftctl change\"" },
+		{ "lock", ": use the recipe of your client library, or \"etcdctl lock\"" },
+		{ "election", ": use the recipe of your client library, or \"etcdctl elect\"" },
+	};
+	const char *advice = "";
+
+	if (after(path, "/v2/"))
+		return ": configure the client for etcd's API v3";
+	/* The last match counts, because Election has a method Leader. */
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++)
+		if (strcasestr(path, table[i].part))
+			advice = table[i].advice;
+	return advice;
 }

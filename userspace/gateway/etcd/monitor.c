@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The gateway's background work: detecting outages, and compacting the history. */
+/* The gateway's background work: following the cluster's health, and compacting the history. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "gateway.h"
 #include "gateway/common/startup.h"
@@ -13,27 +14,93 @@ const struct pbft_mvcc_request read_status = { .type = PBFT_MVCC_STATUS };
 
 void gateway_init(struct gateway *g)
 {
+	g->started = time(NULL);
 	INIT_LIST_HEAD(&g->conns);
 	INIT_LIST_HEAD(&g->ready);
-	INIT_LIST_HEAD(&g->starved);
 	INIT_LIST_HEAD(&g->streams);
+}
+
+const char *monitor_explain(struct gateway *g)
+{
+	static char text[1200];
+
+	if (g->wrong_service)
+		return "the cluster's service is not mvcc";
+	if (g->revoked)
+		snprintf(text, sizeof(text),
+			 "the key of client %u is revoked: give the gateway another key, and restart it",
+			 g->id);
+	else if (pbft_client_ignored(g->client))
+		snprintf(text, sizeof(text),
+			 "the replicas run, but ignore the key of client %u: it is revoked or replaced, unless a firewall drops UDP or the cluster still waits for a machine to join",
+			 g->id);
+	else
+		snprintf(text, sizeof(text), "no quorum of replicas answers: %s",
+			 pbft_client_explain(g->client, -ETIMEDOUT));
+	return text;
+}
+
+static void log_space(const struct gateway *g, bool was_full)
+{
+	if (store_is_full(g) != was_full)
+		report_error(was_full ? "the store has space again" :
+			     "the store is full, so writes fail: delete keys and compact the history");
+}
+
+static void fail_streams(struct gateway *g, int err)
+{
+	struct call *call;
+	struct conn *c;
+
+	list_for_each_entry(c, &g->conns, node)
+		list_for_each_entry(call, &c->calls, node)
+			if (call_is_stream(call) && (call->needs_leader || err != ERR_NO_LEADER))
+				call_fail(call, err);
 }
 
 void monitor_result(struct gateway *g, int err, s64 revision)
 {
-	if (err == -ESTALE)
+	/*
+	 * The last two errors come from an epoch that lacks our key. Replicas soon stop answering a
+	 * revoked key, so this state must outlast their silence.
+	 */
+	if (!g->revoked && (err == -EKEYREVOKED || err == -ENOENT || err == -EKEYREJECTED)) {
+		g->revoked = true;
+		report_error("all requests fail: %s", monitor_explain(g));
+		fail_streams(g, -EKEYREVOKED);
+	}
+	if (err == -ESTALE && !g->revoked)
 		g->failed = "another program uses the same client id";
-	if (err < 0)
+	if (err < 0 || err == ERR_TOO_MANY_REQUESTS)
 		return;
 	if (err == PBFT_MVCC_OTHER_SERVICE && !g->wrong_service)
 		report_error("all requests fail: %s", pbft_mvcc_strerror(err));
 	if (g->no_leader)
 		report_error("the cluster answers again");
 	g->wrong_service = err == PBFT_MVCC_OTHER_SERVICE;
-	g->no_space |= err == PBFT_MVCC_NO_SPACE;
 	g->no_leader = false;
 	g->answered_at = now_ns();
 	g->revision = max(g->revision, revision);
+}
+
+/*
+ * From cluster version 3 on, STATUS tells every gateway that the store is full. Before that, and
+ * for a write that is large beside a small store, we know only our own refusals.
+ */
+void monitor_response(struct gateway *g, int err, const struct pbft_mvcc_response *res)
+{
+	const bool was_full = store_is_full(g);
+
+	monitor_result(g, err, res ? res->revision : 0);
+	if (err == PBFT_MVCC_NO_SPACE && !g->full) {
+		g->write_refused = true;
+		g->refused_size = 0;
+	} else if (res && res->type == PBFT_MVCC_STATUS) {
+		g->full = res->full;
+		g->refused_size = g->refused_size ?: res->bytes;
+		g->write_refused &= !g->full && res->bytes == g->refused_size;
+	}
+	log_space(g, was_full);
 }
 
 static void probed(void *arg, int err, struct pbft_mvcc_response *res)
@@ -41,7 +108,8 @@ static void probed(void *arg, int err, struct pbft_mvcc_response *res)
 	struct gateway *g = arg;
 
 	g->probing = false;
-	monitor_result(g, err, res ? res->revision : 0);
+	g->revoked &= !res;
+	monitor_response(g, err, res);
 	pbft_mvcc_response_free(res);
 }
 
@@ -78,16 +146,10 @@ static void compact(struct gateway *g, u64 now)
  */
 static void report_outage(struct gateway *g)
 {
-	struct call *call;
-	struct conn *c;
-
 	report_error("the cluster has not answered for %llu s, so requests wait or fail: %s",
-		     OUTAGE_TIME / NSEC_PER_SEC, pbft_client_explain(g->client, -ETIMEDOUT));
+		     OUTAGE_TIME / NSEC_PER_SEC, monitor_explain(g));
 	g->no_leader = true;
-	list_for_each_entry(c, &g->conns, node)
-		list_for_each_entry(call, &c->calls, node)
-			if (call->needs_leader && call->method && call->method->stream)
-				call_fail(call, ERR_NO_LEADER);
+	fail_streams(g, ERR_NO_LEADER);
 }
 
 void monitor_tick(struct gateway *g, u64 now)
@@ -95,9 +157,9 @@ void monitor_tick(struct gateway *g, u64 now)
 	const u64 last = max(g->answered_at, g->probed_at);
 	const u64 interval = g->n_conns || g->retention ? PROBE_INTERVAL : IDLE_PROBE_INTERVAL;
 
-	if (g->probing && !g->no_leader && now > last + OUTAGE_TIME)
+	if (g->probing && !g->no_leader && !g->revoked && now > last + OUTAGE_TIME)
 		report_outage(g);
-	if (!g->probing && (!last || now > last + interval)) {
+	if (!g->probing && (!g->probed_at || now > g->probed_at + interval)) {
 		g->probing = !pbft_mvcc_submit(g->mvcc, &read_status, 0, probed, g);
 		g->probed_at = now;
 	}

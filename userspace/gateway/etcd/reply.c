@@ -58,10 +58,10 @@ static const struct {
 	{ GRPC_OK, 200, "OK" },
 	{ GRPC_INVALID_ARGUMENT, 400, "Bad Request" },
 	{ GRPC_OUT_OF_RANGE, 400, "Bad Request" },
+	{ GRPC_FAILED_PRECONDITION, 400, "Bad Request" },
 	{ GRPC_PERMISSION_DENIED, 403, "Forbidden" },
 	{ GRPC_NOT_FOUND, 404, "Not Found" },
 	{ GRPC_CODES, 405, "Method Not Allowed" },
-	{ GRPC_FAILED_PRECONDITION, 412, "Precondition Failed" },
 	{ GRPC_RESOURCE_EXHAUSTED, 429, "Too Many Requests" },
 	{ GRPC_UNIMPLEMENTED, 501, "Not Implemented" },
 	{ GRPC_UNAVAILABLE, 503, "Service Unavailable" },
@@ -86,34 +86,34 @@ const char *http_status_text(int status)
 
 void call_account(struct call *call)
 {
-	const size_t buffered = call->in.len + call->request_len + call->out.len;
-	struct conn *c = call->conn;
+	const size_t bytes = call->in.len + call->request_len;
 
-	c->g->buffered += buffered - call->buffered;
-	c->buffered += buffered - call->buffered;
-	c->unread += call_unread(call) - call->unread;
-	call->buffered = buffered;
-	call->unread = call_unread(call);
+	call->conn->g->buffers.bytes += bytes - call->input_bytes;
+	call->input_bytes = bytes;
 }
 
 /* ---- ending a call --------------------------------------------------------------- */
 
 static void end(struct call *call)
 {
+	size_t len;
+
+	/* This is a page, or an error in JSON. */
+	if (call->out.next.len && !output_end_message(&call->out, &len) && !call->sent)
+		call->http_status = 500;
 	call->finished = true;
 	metrics_count(call);
-	call_account(call);
 	call_wake(call);
 }
 
 static void add_json_error(struct call *call, const char *text)
 {
 	const int status = http_status_of(call->code);
-	struct buf *out = &call->out;
+	struct buf *out = &call->out.next;
 
 	if (!call->sent)
 		call->http_status = status;
-	if (call->method && call->method->stream) {
+	if (call_is_stream(call)) {
 		buf_printf(out, "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"message\":",
 			   call->code,
 			   status);
@@ -146,8 +146,24 @@ void call_finish(struct call *call, enum grpc_code code, const char *fmt, ...)
 	end(call);
 }
 
+void call_refuse(struct call *call, enum grpc_code code, const char *fmt, ...)
+{
+	char text[256];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	peer_log(&call->conn->peer, "a call is refused: %s", text);
+	call_finish(call, code, "%s", text);
+}
+
 void call_fail(struct call *call, int err)
 {
+	if (err < 0 && call->conn->g->revoked)
+		err = -EKEYREVOKED;
+	if (err == ERR_TOO_MANY_REQUESTS)
+		peer_log(&call->conn->peer, "a call is refused: too many requests are under way");
 	if (err == -ETIMEDOUT && call->deadline && now_ns() >= call->deadline) {
 		call_finish(call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
 		return;
@@ -167,51 +183,59 @@ void call_fail(struct call *call, int err)
 
 /* ---- replies --------------------------------------------------------------------- */
 
-static void add_grpc(struct buf *out, const ProtobufCMessage *m)
+void call_begin_message(struct call *call, void *message, s64 revision)
 {
-	const size_t len = protobuf_c_message_get_packed_size(m);
-	const u8 prefix[] = { 0, len >> 24, len >> 16, len >> 8, len };
-	u8 *p = buf_extend(out, sizeof(prefix) + len);
-
-	if (!p)
-		return;
-	memcpy(p, prefix, sizeof(prefix));
-	protobuf_c_message_pack(m, p + sizeof(prefix));
-}
-
-void call_send(struct call *call, void *message, s64 revision)
-{
-	const size_t before = call->out.len;
 	Pb__Header header = PB__HEADER__INIT;
+	struct buf *out = &call->out.next;
 
-	if (call->finished)
-		return;
 	header.cluster_id = CLUSTER_ID;
 	header.member_id = call->conn->g->id;
 	header.revision = revision;
 	header.raft_term = 1;
 	((Pb__Done *)message)->header = &header;
 	if (call->grpc) {
-		add_grpc(&call->out, message);
-	} else if (call->method->stream) {
-		buf_printf(&call->out, "{\"result\":");
-		json_encode(&call->out, message);
-		buf_printf(&call->out, "}\n");
+		buf_extend(out, GRPC_PREFIX);
+		message_pack(out, message);
 	} else {
-		json_encode(&call->out, message);
+		buf_printf(out, call->method->stream ? "{\"result\":{" : "{");
+		json_encode_fields(out, message);
 	}
 	((Pb__Done *)message)->header = NULL;
-	if (call->out.lost) {
-		call->out.lost = false;
-		call->out.len = before;
+}
+
+static void set_grpc_prefix(u8 *start, size_t len)
+{
+	const u8 prefix[GRPC_PREFIX] = { 0, len >> 24, len >> 16, len >> 8, len };
+
+	memcpy(start, prefix, sizeof(prefix));
+}
+
+void call_end_message(struct call *call)
+{
+	size_t len;
+	u8 *start;
+
+	if (!call->grpc)
+		buf_printf(&call->out.next, call->method->stream ? "}}\n" : "}");
+	start = output_end_message(&call->out, &len);
+	if (!start) {
 		call_fail(call, -ENOMEM);
 		return;
 	}
+	if (call->grpc)
+		set_grpc_prefix(start, len - GRPC_PREFIX);
 	call->sent++;
 	if (!call->method->stream)
 		end(call);
-	call_account(call);
 	call_wake(call);
+}
+
+void call_send(struct call *call, void *message, s64 revision)
+{
+	if (call->finished)
+		return;
+	call_begin_message(call, message, revision);
+	call_end_message(call);
 }
 
 void call_send_page(struct call *call, int http_status, const char *content_type)
@@ -261,19 +285,17 @@ static void answered(void *arg, int err, struct pbft_mvcc_response *res)
 
 	call->executing--;
 	c->executing--;
-	c->weight -= call->weight;
-	g->weight -= call->weight;
-	while (call->weight && !list_empty(&g->starved)) {
-		struct conn *next = list_first_entry(&g->starved, struct conn, starved);
-
-		list_del_init(&next->starved);
-		conn_schedule(next);
-	}
-	monitor_result(g, err, res ? res->revision : 0);
+	admit_answered(call);
+	monitor_response(g, err, res);
 	answer(s, err, res);
 	pbft_mvcc_response_free(res);
 	free(s);
 	call_wake(call);
+}
+
+static int may_grow(void *arg, size_t bytes, bool complete)
+{
+	return admit_response(((struct submitted *)arg)->call, bytes, complete);
 }
 
 void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
@@ -289,10 +311,11 @@ void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 		timeout = min(timeout, call->deadline - now);
 	if (call->deadline && call->deadline <= now)
 		err = -ETIMEDOUT;
-	else if (c->executing >= 2 * STREAMS_MAX)
+	else if (c->executing >= STREAMS_MAX)
 		err = ERR_TOO_MANY_REQUESTS;
 	else
-		err = s ? pbft_mvcc_submit(c->g->mvcc, rq, timeout, answered, s) : -ENOMEM;
+		err = !s ? -ENOMEM :
+		      pbft_mvcc_submit_paced(c->g->mvcc, rq, timeout, may_grow, answered, s);
 	if (err) {
 		free(s);
 		call_fail(call, err);
@@ -302,6 +325,4 @@ void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 	call->reply = reply;
 	call->executing++;
 	c->executing++;
-	c->weight += call->weight;
-	c->g->weight += call->weight;
 }

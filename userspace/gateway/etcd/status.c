@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The methods and HTTP pages that describe the cluster. The gateway presents itself as the only
+ * The methods that describe the cluster. The gateway presents itself as the only
  * member and as the leader, because etcd's clients would try to connect to any other listed member.
  */
 #include <netdb.h>
@@ -14,7 +14,11 @@
 static void reply_status(struct call *call, const struct pbft_mvcc_response *res)
 {
 	Pb__StatusReply m = PB__STATUS_REPLY__INIT;
+	char alarm[48], *errors = alarm;
 
+	snprintf(alarm, sizeof(alarm), "memberID:%u alarm:NOSPACE ", call->conn->g->id);
+	m.errors = &errors;
+	m.n_errors = store_is_full(call->conn->g);
 	m.version = ETCD_VERSION;
 	m.dbsize = res->bytes;
 	m.dbsizeinuse = res->bytes;
@@ -69,29 +73,37 @@ void status_members(struct call *call, const void *request)
 	call_send(call, &m, 0);
 }
 
+static void reply_alarm(struct call *call, const struct pbft_mvcc_response *res)
+{
+	Pb__RaisedAlarm alarm = PB__RAISED_ALARM__INIT, *alarms = &alarm;
+	Pb__AlarmReply m = PB__ALARM_REPLY__INIT;
+
+	alarm.memberid = call->conn->g->id;
+	alarm.alarm = PB__ALARM_TYPE__NOSPACE;
+	m.alarms = &alarms;
+	m.n_alarms = store_is_full(call->conn->g);
+	call_send(call, &m, res->revision);
+}
+
+static void reply_disarmed(struct call *call, const struct pbft_mvcc_response *res)
+{
+	reply_alarm(call, res);
+	call->conn->g->write_refused = false;
+}
+
 /*
  * etcd's NOSPACE alarm is only informational here and need not be disarmed, because the store
  * accepts writes again as soon as it has space.
  */
 void status_alarm(struct call *call, const void *request)
 {
-	Pb__RaisedAlarm alarm = PB__RAISED_ALARM__INIT, *alarms = &alarm;
-	Pb__AlarmReply m = PB__ALARM_REPLY__INIT;
-	struct gateway *g = call->conn->g;
 	const Pb__Alarm *rq = request;
 
-	if (rq->action == PB__ALARM__ACTION__ACTIVATE) {
-		call_finish(call, GRPC_UNIMPLEMENTED,
-			    "pbft-etcd does not let clients raise alarms");
-		return;
-	}
-	alarm.memberid = g->id;
-	alarm.alarm = PB__ALARM_TYPE__NOSPACE;
-	m.alarms = &alarms;
-	m.n_alarms = g->no_space;
-	if (rq->action == PB__ALARM__ACTION__DEACTIVATE)
-		g->no_space = false;
-	call_send(call, &m, g->revision);
+	if (rq->action == PB__ALARM__ACTION__ACTIVATE)
+		call_refuse(call, GRPC_UNIMPLEMENTED, "pbft-etcd does not let clients raise alarms");
+	else
+		call_submit(call, &read_status,
+			    rq->action == PB__ALARM__ACTION__DEACTIVATE ? reply_disarmed : reply_alarm);
 }
 
 /*
@@ -108,25 +120,4 @@ void status_nothing(struct call *call, const void *request)
 void status_authenticate(struct call *call, const void *request)
 {
 	call_fail(call, ERR_AUTH_DISABLED);
-}
-
-void status_version(struct call *call, const void *request)
-{
-	buf_printf(&call->out, "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"3.5.0\"}");
-	call_send_page(call, 200, "application/json");
-}
-
-static void reply_health(struct call *call, const struct pbft_mvcc_response *res)
-{
-	const char *why = call->conn->g->wrong_service ? "the cluster's service is not mvcc" :
-							 "no quorum of replicas answers";
-
-	buf_printf(&call->out, "{\"health\":\"%s\",\"reason\":\"%s\"}", res ? "true" : "false",
-		   res ? "" : why);
-	call_send_page(call, res ? 200 : 503, "application/json");
-}
-
-void status_health(struct call *call, const void *request)
-{
-	call_submit(call, &read_status, reply_health);
 }

@@ -3,9 +3,57 @@
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <sys/stat.h>
+#include <time.h>
 
 #include "gateway.h"
 #include "lib/cli/cli.h"
+
+enum { CERT, KEY, CLIENT_CA, FILES };
+
+struct tls {
+	SSL_CTX *ctx;
+	const char *file[FILES];
+	struct stat seen[FILES];	/* as of the last attempt to load them */
+	bool invalid_logged;
+};
+
+static struct tm time_of(const ASN1_TIME *t)
+{
+	struct tm tm = { 0 };
+
+	ASN1_TIME_to_tm(t, &tm);
+	return tm;
+}
+
+static const char *describe(const X509 *cert)
+{
+	const struct tm from = time_of(X509_get0_notBefore(cert)), to = time_of(X509_get0_notAfter(cert));
+	char subject[96] = "", issuer[96] = "", first[24] = "", last[24] = "";
+	static char text[288];
+
+	X509_NAME_oneline(X509_get_subject_name(cert), subject, sizeof(subject));
+	X509_NAME_oneline(X509_get_issuer_name(cert), issuer, sizeof(issuer));
+	strftime(first, sizeof(first), "%F %R", &from);
+	strftime(last, sizeof(last), "%F %R", &to);
+	snprintf(text, sizeof(text), "%s, issued by %s, valid from %s to %s UTC", subject, issuer, first,
+		 last);
+	return text;
+}
+
+static int log_verification(int good, X509_STORE_CTX *store)
+{
+	const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
+	const X509 *cert = X509_STORE_CTX_get_current_cert(store) ?: X509_STORE_CTX_get0_cert(store);
+	const struct conn *c = SSL_get_app_data(ssl);
+
+	if (!good)
+		peer_log(&c->peer, "the client's certificate is refused under --tls-client-ca: %s: %s",
+			 X509_verify_cert_error_string(X509_STORE_CTX_get_error(store)), describe(cert));
+	return good;
+}
+
+/* ---- loading the files ----------------------------------------------------------- */
 
 static int select_protocol(SSL *ssl, const u8 **out, u8 *out_len, const u8 *offered,
 			   unsigned int len, void *arg)
@@ -31,11 +79,12 @@ static SSL_CTX *fail(SSL_CTX *ctx, const char *file, const char *what)
 	report_error("%s: cannot load %s: %s", file, what,
 		     ERR_SYSTEM_ERROR(err) ? strerror(ERR_GET_REASON(err)) :
 		     ERR_reason_error_string(err) ?: "unknown error");
+	ERR_clear_error();
 	SSL_CTX_free(ctx);
 	return NULL;
 }
 
-SSL_CTX *tls_open(const char *cert, const char *key, const char *client_ca)
+static SSL_CTX *load(const char *cert, const char *key, const char *client_ca)
 {
 	SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
 
@@ -49,7 +98,9 @@ SSL_CTX *tls_open(const char *cert, const char *key, const char *client_ca)
 		return fail(ctx, key, "the certificate's unencrypted private key in PEM format");
 	if (SSL_CTX_load_verify_locations(ctx, client_ca, NULL) != 1)
 		return fail(ctx, client_ca, "CA certificates in PEM format");
-	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, log_verification);
+	/* Trust an intermediate authority without its root, which may have signed others too. */
+	X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx), X509_V_FLAG_PARTIAL_CHAIN);
 	SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION);
 	/* Sessions are not resumed, so that every connection's certificate is verified. */
 	SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
@@ -60,14 +111,120 @@ SSL_CTX *tls_open(const char *cert, const char *key, const char *client_ca)
 	return ctx;
 }
 
+static bool files_changed(struct tls *tls)
+{
+	bool changed = false;
+
+	for (int i = 0; i < FILES; i++) {
+		struct stat now, *seen = &tls->seen[i];
+
+		if (stat(tls->file[i], &now))
+			now = (struct stat){ 0 };
+		changed |= now.st_dev != seen->st_dev || now.st_ino != seen->st_ino ||
+			   now.st_size != seen->st_size || now.st_ctim.tv_sec != seen->st_ctim.tv_sec ||
+			   now.st_ctim.tv_nsec != seen->st_ctim.tv_nsec;
+		*seen = now;
+	}
+	return changed;
+}
+
+/* A renewal replaces the files one by one, so they may not fit each other yet. */
+static void reload(struct tls *tls)
+{
+	SSL_CTX *ctx = load(tls->file[CERT], tls->file[KEY], tls->file[CLIENT_CA]);
+
+	if (!ctx) {
+		report_error("the previous TLS files stay in use until the files change again");
+		return;
+	}
+	SSL_CTX_free(tls->ctx);
+	tls->ctx = ctx;
+	tls->invalid_logged = false;
+	report_error("the TLS files have changed; new connections get %s",
+		     describe(SSL_CTX_get0_certificate(ctx)));
+}
+
+void tls_refresh(struct tls *tls)
+{
+	const X509 *cert;
+	bool expired, invalid;
+
+	if (files_changed(tls))
+		reload(tls);
+	cert = SSL_CTX_get0_certificate(tls->ctx);
+	expired = X509_cmp_current_time(X509_get0_notAfter(cert)) < 0;
+	invalid = expired || X509_cmp_current_time(X509_get0_notBefore(cert)) > 0;
+	if (invalid && !tls->invalid_logged)
+		report_error("%s: the gateway's certificate %s, so clients will refuse it: %s",
+			     tls->file[CERT], expired ? "has expired" : "is not valid yet", describe(cert));
+	tls->invalid_logged = invalid;
+}
+
+struct tls *tls_open(const char *cert, const char *key, const char *client_ca)
+{
+	static struct tls tls;
+
+	tls = (struct tls){ .file = { cert, key, client_ca } };
+	files_changed(&tls);
+	tls.ctx = load(cert, key, client_ca);
+	return tls.ctx ? &tls : NULL;
+}
+
+void tls_close(struct tls *tls)
+{
+	if (tls)
+		SSL_CTX_free(tls->ctx);
+}
+
+u64 tls_expiry(const struct tls *tls)
+{
+	struct tm tm = time_of(X509_get0_notAfter(SSL_CTX_get0_certificate(tls->ctx)));
+
+	return timegm(&tm);
+}
+
+/* ---- connections ----------------------------------------------------------------- */
+
+bool tls_accept(struct conn *c)
+{
+	tls_refresh(c->g->tls);
+	c->ssl = SSL_new(c->g->tls->ctx);
+	if (!c->ssl || !SSL_set_fd(c->ssl, c->fd) || !SSL_set_app_data(c->ssl, c))
+		return false;
+	SSL_set_accept_state(c->ssl);
+	return true;
+}
+
+static void log_handshake(struct conn *c)
+{
+	const unsigned long err = ERR_peek_error();
+	const char *text = ERR_reason_error_string(err) ?: "unknown error";
+	const int reason = ERR_GET_REASON(err);
+
+	/* log_verification() has said why. A probe of the port, which sends nothing, is no news. */
+	if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED || !BIO_number_read(SSL_get_rbio(c->ssl)))
+		return;
+	if (reason == SSL_R_HTTP_REQUEST || reason == SSL_R_WRONG_VERSION_NUMBER)
+		text = "the client does not use TLS; its URL must begin with https://";
+	if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
+		text = "the client has sent no certificate";
+	if (reason >= SSL_AD_REASON_OFFSET || reason == SSL_R_UNEXPECTED_EOF_WHILE_READING)
+		peer_log(&c->peer, "the client has ended TLS before any request (%s); it may not accept the gateway's certificate: %s",
+			 text, describe(SSL_get_certificate(c->ssl)));
+	else
+		peer_log(&c->peer, "the TLS handshake has failed: %s", text);
+}
+
 static ssize_t io_result(struct conn *c, int ret)
 {
 	const int err = SSL_get_error(c->ssl, ret);
 
 	if (ret > 0)
 		return ret;
-	if (err == SSL_ERROR_SSL && !c->protocol)
+	if (err == SSL_ERROR_SSL && !c->protocol) {
 		c->g->handshakes_failed++;
+		log_handshake(c);
+	}
 	ERR_clear_error();
 	errno = err == SSL_ERROR_WANT_READ || err == SSL_ERROR_WANT_WRITE ? EAGAIN : ECONNRESET;
 	return -1;

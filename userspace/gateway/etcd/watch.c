@@ -15,10 +15,6 @@
 
 #define CONN_WATCHERS_MAX	16384
 #define WATCHERS_MAX		(4 * CONN_WATCHERS_MAX)
-/* Pause a stream's watches while its client has this many bytes left to read. */
-#define UNREAD_MAX		MIB
-/* Upper bound on the bytes that an encoded event takes beside its keys and values. */
-#define EVENT_OVERHEAD		128
 #define NO_WATCH		(-1)	/* watch id of replies that concern the whole stream */
 
 struct watch_stream {
@@ -39,13 +35,14 @@ struct watcher {
 	struct watch_stream *stream;
 	struct list_head node;
 	struct pbft_mvcc_watch *watch;
-	s64 id, start;
+	struct event_options options;
+	s64 start;
 	/*
 	 * Revision that the watch must reach before its periodic progress notification is sent, or
 	 * 0.
 	 */
 	s64 notify;
-	bool created, no_put, no_delete, fragment, wants_progress, had_events;
+	bool created, wants_progress, had_events;
 };
 
 static struct gateway *gateway_of(const struct watch_stream *s)
@@ -72,109 +69,34 @@ static struct watcher *find(struct watch_stream *s, s64 id)
 	if (id > s->highest_id)
 		return NULL;
 	list_for_each_entry(w, &s->watchers, node)
-		if (w->id == id)
+		if (w->options.id == id)
 			return w;
 	return NULL;
 }
 
-/* ---- back-pressure --------------------------------------------------------------- */
-
 /*
- * Pause or resume the stream's watches. A paused watch buffers nothing, and later reads the events
- * that it has missed from the cluster's history.
+ * A paused watch buffers nothing, and later reads the events that it has missed from the cluster's
+ * history. This is not called during a delivery, so that all watchers of an event get it together.
  */
-static void set_paused(struct watch_stream *s, bool paused)
+void watch_regulate(struct call *call)
 {
+	const bool paused = call_unread(call) >= STREAM_UNREAD_MAX;
+	struct watch_stream *s = call->watches;
 	struct watcher *w;
 
-	if (s->paused == paused)
+	if (!s || s->paused == paused)
 		return;
 	s->paused = paused;
 	list_for_each_entry(w, &s->watchers, node)
 		pbft_mvcc_watch_pause(w->watch, paused);
 }
 
-static bool is_congested(struct call *call)
-{
-	call->conn->throttled |= call->conn->unread >= CONN_UNREAD_MAX;
-	return call_unread(call) >= UNREAD_MAX || call->conn->unread >= CONN_UNREAD_MAX;
-}
-
-void watch_resume(struct call *call)
-{
-	if (call->watches && call->watches->paused && !is_congested(call))
-		set_paused(call->watches, false);
-}
-
-/* ---- events ---------------------------------------------------------------------- */
-
-static bool is_selected(const struct watcher *w, const struct pbft_mvcc_event *e)
-{
-	return e->kv.version ? !w->no_put : !w->no_delete;
-}
-
-/*
- * Send the events of @u that pass the watcher's filters. If the watcher accepts fragments, split a
- * large update into several messages, which the client joins.
- */
-static void send_events(struct watcher *w, const struct pbft_mvcc_update *u, Pb__Event **events,
-			Pb__Kv *kvs)
-{
-	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
-	struct watch_stream *s = w->stream;
-	size_t size = 0;
-	s64 last = 0;
-
-	m.watch_id = w->id;
-	m.events = events;
-	for (const struct pbft_mvcc_event *e = u->events; e < u->events + u->n_events; e++) {
-		const size_t len = 2 * e->kv.key.len + e->kv.value.len + e->prev.value.len +
-				   EVENT_OVERHEAD;
-		Pb__Event *event;
-
-		if (!is_selected(w, e))
-			continue;
-		if (w->fragment && m.n_events && size + len > PBFT_MVCC_VALUE_MAX) {
-			m.fragment = true;
-			call_send(s->call, &m, u->revision);
-			m.events += m.n_events;
-			m.n_events = 0;
-			size = 0;
-		}
-		event = m.events[m.n_events++];
-		event->type = e->kv.version ? PB__EVENT__TYPE__PUT : PB__EVENT__TYPE__DELETE;
-		event->kv = kvs++;
-		message_set_kv(event->kv, &e->kv);
-		if (e->prev.version) {
-			event->prev_kv = kvs++;
-			message_set_kv(event->prev_kv, &e->prev);
-		}
-		size += len;
-		last = e->kv.mod_revision;
-		gateway_of(s)->events++;
-	}
-	if (!m.n_events)
-		return;
-	m.fragment = false;
-	call_send(s->call, &m, u->revision);
-	s->sent = max(s->sent, last);
-	w->had_events = true;
-}
-
 static void deliver(struct watcher *w, const struct pbft_mvcc_update *u)
 {
-	struct call *call = w->stream->call;
-	struct scratch s = { 0 };
-	Pb__Event **events = scratch_messages(&s, &pb__event__descriptor, u->n_events);
-	Pb__Kv *kvs = scratch_alloc(&s, 2 * u->n_events, sizeof(*kvs));
+	const s64 last = events_send(w->stream->call, &w->options, u);
 
-	if (s.failed)
-		call_fail(call, -ENOMEM);
-	else
-		send_events(w, u, events, kvs);
-	scratch_free(&s);
-	if (is_congested(call))
-		set_paused(w->stream, true);
+	w->stream->sent = max(w->stream->sent, last);
+	w->had_events |= last > 0;
 }
 
 static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
@@ -186,9 +108,10 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 
 	monitor_result(g, err, err ? 0 : u->revision);
 	g->progress_due |= s->progress_due;
-	m.watch_id = w->id;
+	m.watch_id = w->options.id;
 	if (!w->created) {
 		w->created = true;
+		w->options.compacted = u->compacted;
 		s->creating = false;
 		m.created = true;
 		if (err)
@@ -266,7 +189,7 @@ static void report_progress(struct watch_stream *s)
 	s->progress_due = s->progress;
 	list_for_each_entry(w, &s->watchers, node) {
 		if (w->notify && has_reached(w, w->notify)) {
-			send_progress(s, w->id, pbft_mvcc_watch_revision(w->watch));
+			send_progress(s, w->options.id, pbft_mvcc_watch_revision(w->watch));
 			w->notify = 0;
 		}
 		s->progress_due |= !!w->notify;
@@ -297,7 +220,7 @@ void watch_tick(struct gateway *g, u64 now)
 		s->notified_at = now;
 		list_for_each_entry(w, &s->watchers, node) {
 			if (w->wants_progress && w->created && !w->had_events &&
-			    w->start - 1 <= g->revision && !is_congested(s->call)) {
+			    w->start - 1 <= g->revision) {
 				w->notify = g->revision;
 				await_progress(s);
 			}
@@ -327,6 +250,7 @@ static void refuse(struct watch_stream *s, const char *reason)
 	m.created = true;
 	m.canceled = true;
 	m.cancel_reason = (char *)reason;
+	peer_log(&s->call->conn->peer, "a watch is refused: %s", reason);
 	call_send(s->call, &m, gateway_of(s)->revision);
 }
 
@@ -379,17 +303,17 @@ static void create(struct watch_stream *s, const Pb__WatchCreate *m)
 	while (!m->watch_id && find(s, s->next_id))
 		s->next_id++;
 	w->stream = s;
-	w->id = m->watch_id ?: s->next_id++;
+	w->options.id = m->watch_id ?: s->next_id++;
 	w->start = m->start_revision;
-	w->fragment = m->fragment;
+	w->options.fragment = m->fragment;
 	w->wants_progress = m->progress_notify;
 	for (size_t i = 0; i < m->n_filters; i++) {
-		w->no_put |= m->filters[i] == PB__WATCH_CREATE__FILTER__NOPUT;
-		w->no_delete |= m->filters[i] == PB__WATCH_CREATE__FILTER__NODELETE;
+		w->options.no_put |= m->filters[i] == PB__WATCH_CREATE__FILTER__NOPUT;
+		w->options.no_delete |= m->filters[i] == PB__WATCH_CREATE__FILTER__NODELETE;
 	}
 	pbft_mvcc_watch_pause(w->watch, s->paused);
 	list_add_tail(&w->node, &s->watchers);
-	s->highest_id = max(s->highest_id, w->id);
+	s->highest_id = max(s->highest_id, w->options.id);
 	s->creating = true;
 	s->call->conn->watchers++;
 	g->watchers++;

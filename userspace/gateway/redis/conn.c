@@ -9,6 +9,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "gateway/common/startup.h"
+#include "lib/util/clock.h"
 #include "lib/util/escape.h"
 #include "gateway.h"
 
@@ -68,7 +70,7 @@ static void drop(struct conn *c)
 	c->gateway->sweep = true;
 }
 
-static void add_conn(struct gateway *f, int fd)
+static void add_conn(struct gateway *f, int fd, const struct peer *peer)
 {
 	struct conn *c = calloc(1, sizeof(*c));
 	struct epoll_event ev = {
@@ -76,12 +78,14 @@ static void add_conn(struct gateway *f, int fd)
 	};
 
 	if (!c || epoll_ctl(f->epoll, EPOLL_CTL_ADD, fd, &ev)) {
+		peer_log(peer, "the connection is refused: %s", strerror(errno));
 		free(c);
 		close(fd);
 		return;
 	}
 	c->gateway = f;
 	c->fd = fd;
+	c->peer = *peer;
 	c->id = ++f->next_id;
 	c->proto = 2;
 	c->next = f->first;
@@ -94,13 +98,16 @@ static void add_conn(struct gateway *f, int fd)
 void conn_accept(struct gateway *f, int listener)
 {
 	static const char full[] = "-ERR max number of clients reached\r\n";
+	struct peer peer;
 	int fd;
 
-	while ((fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC)) >= 0) {
+	for (int i = 0; i < 64 && (fd = peer_accept(listener, &peer)) >= 0; i++) {
 		if (f->conns < f->conns_max) {
-			add_conn(f, fd);
+			add_conn(f, fd, &peer);
 			continue;
 		}
+		peer_log(&peer, "the connection is refused: the limit of %u connections is reached",
+			 f->conns_max);
 		/* Ignore a failure to send, because we close the connection anyway. */
 		if (send(fd, full, sizeof(full) - 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
 			errno = 0;
@@ -138,6 +145,23 @@ void conn_sweep(struct gateway *f)
 			conn_run(c);
 		if (c->fd < 0 && !c->busy)
 			free_conn(c);
+	}
+}
+
+void conn_drain(struct gateway *f)
+{
+	const u64 now = now_ns();
+
+	f->stopping = true;
+	for (struct conn *c = f->first; c; c = c->next) {
+		if (c->fd < 0 || c->busy || c->n || c->out.len)
+			continue;
+		if (!c->close_at) {
+			shutdown(c->fd, SHUT_WR);
+			c->close_at = now + LINGER_TIME;
+		}
+		if (!peer_discard_input(c->fd) || now >= c->close_at)
+			drop(c);
 	}
 }
 
@@ -271,6 +295,7 @@ static bool next_command(struct conn *c)
 	if (c->overflow && !c->have && !c->quit && !c->n) {
 		reply_error(c, "ERR the client does not read its replies, and more than %d MiB of commands are queued or memory is exhausted: the rest of the pipeline was not executed",
 			    BACKLOG_MIB);
+		peer_log(&c->peer, "the connection is closed: the client does not read its replies");
 		c->quit = true;
 	}
 	while (!c->have && !c->quit && !c->ended && !c->overflow) {
@@ -286,6 +311,7 @@ static bool next_command(struct conn *c)
 	}
 	if (state == RESP_ERROR && !c->n) {
 		reply_error(c, "ERR Protocol error: %s", c->resp.error);
+		peer_log(&c->peer, "the connection is closed: protocol error: %s", c->resp.error);
 		c->quit = true;
 	}
 	return c->have;
@@ -294,11 +320,11 @@ static bool next_command(struct conn *c)
 static void process_commands(struct conn *c)
 {
 	while (c->fd >= 0 && !c->busy && c->out.len < OUT_MAX) {
-		if (next_command(c) && command_take(c))
+		if (!c->gateway->stopping && next_command(c) && command_take(c))
 			c->have = false;
 		else if (c->n)
 			op_send(c, op_answered);
-		else if (!c->have)
+		else if (!c->have || c->gateway->stopping)
 			break;
 	}
 }

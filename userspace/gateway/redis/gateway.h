@@ -8,13 +8,13 @@
 #ifndef PBFT_GATEWAY_REDIS_GATEWAY_H
 #define PBFT_GATEWAY_REDIS_GATEWAY_H
 
+#include <linux/kernel.h>
 #include <pbft/client.h>
 
 #include "lib/util/buf.h"
 #include "lib/ops/redis_commands.h"
+#include "gateway/common/peer.h"
 #include "resp.h"
-
-#define ARRAY_SIZE(a)	(sizeof(a) / sizeof(*(a)))
 
 struct conn;
 struct cursors;
@@ -34,6 +34,8 @@ struct conn {
 	struct conn *next, *prev;
 	struct conn *waiting;	/* next connection that waits for room in the request window */
 	int fd;			/* -1: closed */
+	struct peer peer;
+	uint64_t close_at;	/* the output is shut down, and the peer has until then to close */
 	uint64_t id;
 	char name[64];
 	int proto;		/* RESP version: 2 or 3 */
@@ -91,6 +93,7 @@ struct gateway {
 	struct cursors *cursors;	/* SCAN cursors given to clients (scan.c) */
 	/* conn_sweep() has work to do, because a connection was closed or must continue to read. */
 	bool sweep;
+	bool stopping;		/* no further command begins */
 	const char *failed;	/* message of a fatal error, or NULL */
 };
 
@@ -106,6 +109,8 @@ void conn_run(struct conn *c);
  * last pass of the event loop.
  */
 void conn_sweep(struct gateway *f);
+/* While the gateway stops, close the connections whose commands have been answered. */
+void conn_drain(struct gateway *f);
 void conn_close_all(struct gateway *f);
 
 void reply_error(struct conn *c, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

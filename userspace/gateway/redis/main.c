@@ -31,15 +31,21 @@ static void probe(struct gateway *f)
 		pbft_client_read(f->client, op, len, 0, probed, NULL);
 }
 
+static bool has_stopped(const struct gateway *f, const struct runtime *rt)
+{
+	return f->failed || (rt->stop_by && (!f->conns || now_ns() >= rt->stop_by));
+}
+
 static int loop(struct gateway *f, struct runtime *rt)
 {
 	u64 probe_at = now_ns() + IDLE_PROBE_INTERVAL;
 	struct epoll_event events[64];
 
-	while (!runtime_stopped() && !f->failed) {
+	while (!has_stopped(f, rt)) {
 		const u64 deadline = f->sweep ? 0 : pbft_client_deadline(f->client);
+		const u64 timer = rt->stop_by ? now_ns() + LINGER_TIME / 10 : probe_at;
 		const int n = runtime_wait(rt, events, ARRAY_SIZE(events),
-					   deadline < probe_at ? deadline : probe_at);
+					   deadline < timer ? deadline : timer);
 
 		if (n < 0)
 			return EXIT_CLUSTER;
@@ -57,6 +63,10 @@ static int loop(struct gateway *f, struct runtime *rt)
 		}
 		pbft_client_poll(f->client, 0);
 		op_send_waiting(f);
+		if (rt->stop_by) {
+			runtime_stop_listening(rt);
+			conn_drain(f);
+		}
 		if (f->sweep)
 			conn_sweep(f);
 	}

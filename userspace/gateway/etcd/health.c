@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The pages /version, /livez, /health and /readyz. */
+#include "gateway.h"
+
+void health_version(struct call *call, const void *request)
+{
+	buf_printf(&call->out.next,
+		   "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"3.5.0\"}");
+	call_send_page(call, 200, "application/json");
+}
+
+static bool has_parameter(const struct call *call, const char *parameter)
+{
+	const size_t len = strlen(parameter);
+
+	for (const char *p = call->query; (p = strstr(p, parameter)); p += len)
+		if ((p == call->query || p[-1] == '&') && (!p[len] || p[len] == '&'))
+			return true;
+	return false;
+}
+
+/* As in etcd, a full store is still ready, because it must be reachable for deletions. */
+static const char *space_problem(const struct call *call)
+{
+	if (!store_is_full(call->conn->g) || !strcmp(call->path, "/readyz") ||
+	    has_parameter(call, "exclude=NOSPACE"))
+		return "";
+	return "ALARM NOSPACE: the store is full";
+}
+
+static void send_health(struct call *call, bool answers)
+{
+	const char *problem = answers ? space_problem(call) : monitor_explain(call->conn->g);
+	struct buf *out = &call->out.next;
+
+	buf_printf(out, "{\"health\":\"%s\",\"reason\":", *problem ? "false" : "true");
+	json_encode_string(out, problem);
+	buf_printf(out, "}");
+	call_send_page(call, *problem ? 503 : 200, "application/json");
+}
+
+static void status_read(struct call *call, const struct pbft_mvcc_response *res)
+{
+	send_health(call, res);
+}
+
+/* With serializable=true, which kubeadm's liveness probe has, etcd needs no quorum. */
+void health_check(struct call *call, const void *request)
+{
+	const struct gateway *g = call->conn->g;
+
+	if (g->revoked || has_parameter(call, "serializable=true"))
+		send_health(call, !g->revoked && !g->wrong_service);
+	else if (g->no_leader)
+		send_health(call, false);
+	else
+		call_submit(call, &read_status, status_read);
+}
