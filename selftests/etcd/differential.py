@@ -112,6 +112,10 @@ def ask_json(server: Server, name: str, request: Any, camel_case: bool) -> Any:
     reply = json.load(response)
     connection.close()
     if response.status != 200:
+        # etcd 3.4 has the status 412 where 3.5 has 400. Debian's 3.5 lacks the field "error".
+        if server is servers[1]:
+            response.status = 400 if response.status == 412 else response.status
+            reply.setdefault("error", reply["message"])
         return (response.status, reply["code"], reply["error"]), reply["message"]
     reply["header"] = reply["header"]["revision"]
     return reply
