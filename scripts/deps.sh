@@ -40,7 +40,7 @@ static="$kernels sparse coccinelle libpython3-dev clang lld llvm shellcheck perl
 	python3-yaml lua-check"
 install='dkms openssl lintian mmdebstrap'
 deb="$build debhelper dh-dkms dh-python dpkg-dev python3"
-torture="$build python3 iproute2 util-linux mount git"
+torture="$build python3 python3-etcd3 iproute2 util-linux mount git"
 arm64='gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-system-arm mmdebstrap'
 docs='python3-sphinx python3-myst-parser mandoc'
 bench='valgrind gnuplot-nox python3'

@@ -15,7 +15,7 @@ progs += faulty-client
 faulty-client-src = selftests/torture/faulty-client.c selftests/torture/faulty-ops.c
 
 torture-progs := pbftd pbftctl pbft-redis pbft-service check-history evil-replica byzantine-pbftd \
-	stale-pbftd torture-inject.so torture-service.so pbft-kv fake-hosts.so faulty-client
+	stale-pbftd torture-inject.so torture-service.so pbft-kv fake-hosts.so faulty-client pbft-etcd
 
 .PHONY: torture torture-programs torture-kernel
 ## torture-programs: build the programs of the torture test

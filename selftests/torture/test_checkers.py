@@ -148,6 +148,21 @@ def test_revisions():
         fails(f"{name} fails the check of revisions", text, log.check)
 
 
+def test_gateway_views():
+    old, new = pbft.Record(b"k", b"1", 2, 2, 1, 0), pbft.Record(b"k", b"2", 2, 3, 2, 0)
+    events = [pbft.Event(b"k", 2, old, None), pbft.Event(b"k", 3, new, old)]
+    log = revisions.Revisions(events=list(zip(events, (10, 20))))
+    bare = pbft.Event(b"k", 3, new, None)
+    log.check_list(2, [old], 15)
+    log.check_watch(1, 3, events)
+    log.check_watch(3, 3, [bare])
+    fails("a list of another revision fails", "disagrees", log.check_list, 3, [old], 15)
+    fails("a stale list fails", "stale", log.check_list, 2, [old], 25)
+    fails("progress past a missing event fails", "has None", log.check_watch, 1, 3, events[:1])
+    fails("a repeated event fails", "for None", log.check_watch, 1, 3, events + events[1:])
+    fails("a missing previous version fails", "has Event", log.check_watch, 1, 3, [events[0], bare])
+
+
 def test_executed_once():
     checkers.check_executed_once({b"a": 1, b"b": 1}, {b"a"})
     fails("a put that has executed twice fails", "2 times", checkers.check_executed_once,
@@ -192,7 +207,8 @@ def test_plans():
 
 top = os.getcwd()
 for test in (test_plans, test_ledger, test_revisions, test_executed_once, test_lateness,
-             test_agreed_time, test_wrong_results, test_recovery, test_lasting_faults):
+             test_gateway_views, test_agreed_time, test_wrong_results, test_recovery,
+             test_lasting_faults):
     test()
 print(f"1..{len(results)}", flush=True)
 # Exit at once, because workload threads still wait for killed clusters.

@@ -21,13 +21,14 @@ TTL = 2
 class Watcher(threading.Thread):
     """A thread that records all events of a watch. The workloads share it and its client."""
 
-    def __init__(self, client: RegisteredClient, workloads: int) -> None:
+    def __init__(self, client: RegisteredClient) -> None:
         super().__init__(name="watcher", daemon=True)
         self.client = client
         self.log = Revisions()
         self.reached = 0
         self.failure: Optional[Exception] = None
-        self.unfinished = itertools.count(workloads - 1, -1)
+        self.complete = threading.Event()       # the log has all events, and is checked
+        self.workloads, self.finished = 0, itertools.count(1)
 
     def run(self) -> None:
         try:
@@ -50,6 +51,7 @@ class Coordination(Workload):
         self._watcher, self._pbft = watcher, watcher.client.pbft
         self._seen: dict[bytes, int] = {}
         self._lease = 0
+        watcher.workloads += 1
 
     def step(self) -> None:
         if self._watcher.failure:
@@ -85,10 +87,13 @@ class Coordination(Workload):
                         {first: value, second: self.rng.choice((None, new_token().encode()))},
                         time.monotonic_ns(), lease=self._lease * (self.rng.random() < 0.4))
         self._watcher.log.transactions.append(t)
-        request = t.request(PREFIX)
-        t.result = self._pbft.txn(request.compare, request.success, request.failure)
+        t.result = self.execute(t)
         t.returned = time.monotonic_ns()
         self._seen = {record.key: record.mod_revision for record in t.result.results[-1]}
+
+    def execute(self, t: Transaction) -> pbft.Result:
+        request = t.request(PREFIX)
+        return self._pbft.txn(request.compare, request.success, request.failure)
 
     def _is_settled(self) -> bool:
         """Have all leases expired, and does the watch have the keys that the store has?"""
@@ -102,16 +107,17 @@ class Coordination(Workload):
         return stored == [watched[key] for key in sorted(watched) if watched[key]]
 
     def verify(self) -> None:
-        if next(self._watcher.unfinished):
+        if next(self._watcher.finished) < self._watcher.workloads:
             return
         while not self._is_settled():
             if self._watcher.failure:
                 raise self._watcher.failure
             time.sleep(0.1)
         self._watcher.log.check()
+        self._watcher.complete.set()
 
 
-def create(plan: Plan) -> list[Workload]:
-    watcher = Watcher(RegisteredClient(ADMIN_CLIENT + 4, ADMIN_CLIENT + 4, logged=False), 2)
+def start_watcher() -> Watcher:
+    watcher = Watcher(RegisteredClient(ADMIN_CLIENT + 4, ADMIN_CLIENT + 4, logged=False))
     watcher.start()
-    return [Coordination(f"transactions-{i}", watcher, plan) for i in (1, 2)]
+    return watcher

@@ -6,7 +6,7 @@ replayed on a model, and every answered transaction must agree with the model at
 """
 import bisect
 import itertools
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Optional, Union
 
 import pbft
@@ -116,3 +116,19 @@ class Revisions:
         for (a, first), (b, second) in itertools.permutations(answered, 2):
             if a.returned < b.invoked and first.revision + second.succeeded > second.revision:
                 raise Failure(f"revision {second.revision} was returned after {first.revision}")
+
+    # The following compare what other clients have seen with the events, which must be complete.
+
+    def check_list(self, revision: int, records: list[pbft.Record], invoked: int) -> None:
+        state = {e.key: e.record for e, _ in self.events if e.revision <= revision}
+        if records != [state[key] for key in sorted(state) if state[key]]:
+            raise Failure(f"a list disagrees with the watch at revision {revision}")
+        if any(e.revision > revision and arrived < invoked for e, arrived in self.events):
+            raise Failure(f"a list has the stale revision {revision}")
+
+    def check_watch(self, start: int, reached: int, events: list[pbft.Event]) -> None:
+        """Revision `start` may be the compacted one, for which etcd has no previous versions."""
+        wanted = [e for e, _ in self.events if start <= e.revision <= reached]
+        for got, e in itertools.zip_longest(events, wanted):
+            if got != e and not (e and e.revision == start and got == replace(e, previous=None)):
+                raise Failure(f"a watch from revision {start} has {got!r:.200} for {e!r:.200}")

@@ -18,7 +18,7 @@ from .plan import EVIL, INIT, Plan
 class Run:
     def __init__(self, plan: Plan, old_release: Optional[Path], kernel: bool,
                  patience: float) -> None:
-        self.plan = plan
+        self.plan, self._kernel = plan, kernel
         self.cluster = Cluster(plan, old_release, kernel)
         self.history = History()
         self.monitor = Monitor(self.cluster, [], patience)
@@ -48,7 +48,7 @@ class Run:
             actions.add_standby(monitor, self._replace_after)
         monitor.workloads = workloads.create(self.plan, self.history)
         if "mvcc" in self.plan:
-            monitor.workloads += [*coordination.create(self.plan), Expiry(cluster, monitor.log)]
+            monitor.workloads += self._mvcc_workloads()
         if INIT in self.plan:
             monitor.workloads.append(Jobs(self.plan))
         if "packing" in self.plan:
@@ -67,6 +67,16 @@ class Run:
         monitor.settle()
         if evil:
             evil.byzantine = False
+
+    def _mvcc_workloads(self) -> list[workloads.Workload]:
+        watcher = coordination.start_watcher()
+        found: list[workloads.Workload] = [Expiry(self.cluster, self.monitor.log)]
+        found += [coordination.Coordination(f"transactions-{i}", watcher, self.plan)
+                  for i in (1, 2)]
+        if not self._kernel:
+            from . import etcd_workloads    # the VM has no gRPC
+            found += etcd_workloads.create(self.plan, self.history, watcher, self.monitor.log)
+        return found
 
     def finish(self) -> None:
         """Check that clients are served, then read everything back and check the history."""

@@ -24,6 +24,7 @@ from .run import Run
 UNSHARE = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child",
            "--mount-proc"]
 SCRIPT = "selftests/torture/torture.py"
+PYTHON = "/usr/bin/python3"     # another one in PATH would not find Debian's gRPC
 
 
 class Result(NamedTuple):
@@ -77,7 +78,7 @@ def _result_of(argv: list[str]) -> Result:
 
 def in_namespaces(seed: int, options: list[str]) -> Result:
     with tempfile.TemporaryDirectory(prefix="pbft-torture.") as directory:
-        return _result_of([*UNSHARE, sys.executable, "-B", str(TOP / SCRIPT), f"--start={seed}",
+        return _result_of([*UNSHARE, PYTHON, "-B", str(TOP / SCRIPT), f"--start={seed}",
                            f"--inside={directory}", *options])
 
 
