@@ -3,7 +3,7 @@
 # `make bench-etcd`: run the same load generator against pbft-etcd with four replicas, and against
 # the leader of a three-member etcd. Both flush their logs to the disk of TMPDIR. The two take turns
 # for ROUNDS rounds of DURATION seconds, and the table shows the medians. Use an idle machine.
-# The cluster has the settings of pbftctl init, InlineMax=16384, and the KEY=VALUE words of SETTINGS.
+# The cluster has the settings of pbftctl init, and the KEY=VALUE words of SETTINGS.
 #
 # The generator is etcd's Go client. On a small machine it takes up to half of the processors, so the
 # rows for throughput are repeated with h2load, which is much cheaper but uses only one key.
@@ -39,6 +39,12 @@ with_h2load()
 			END { if (!count || data < least * count) exit 1; print int(count / seconds) }'
 }
 
+print_row()
+{
+	awk -v name="$1" -v a="$(median ours "$2")" -v b="$(median theirs "$2")" -v target="$3" \
+		'BEGIN { printf "%-34s %10s %10s %6.2f  %s\n", name, a, b, a / b, target }'
+}
+
 # row NAME COLUMN TARGET MODE COUNT: run the generator with MODE and COUNT on both systems. Print a
 # table row with the medians of column COLUMN of its output, their ratio, and the text TARGET.
 row()
@@ -49,14 +55,41 @@ row()
 		"$generator" "$endpoint" "$4" "$5" "${DURATION:-5}" >>ours || bail "pbft-etcd fails"
 		"$generator" "$leader" "$4" "$5" "${DURATION:-5}" >>theirs || bail "etcd fails"
 	done
-	awk -v name="$1" -v a="$(median ours "$2")" -v b="$(median theirs "$2")" -v target="$3" \
-		'BEGIN { printf "%-34s %10s %10s %6.2f  %s\n", name, a, b, a / b, target }'
+	print_row "$@"
+}
+
+peak_memory() { echo "peak memory of the gateway: $(sed -n 's/^VmHWM:\s*//p' "/proc/$gateway/status")$1"; }
+
+# put_cost ENDPOINT PID: print the gateway's processor time for a put of one client, in us
+put_cost()
+{
+	read -r before _ <"/proc/$2/schedstat"
+	rate=$("$generator" "$1" put 1 "${DURATION:-5}") || bail "pbft-etcd fails"
+	read -r after _ <"/proc/$2/schedstat"
+	awk "BEGIN { print int(($after - $before) / 1000 / ${rate% *} / ${DURATION:-5}) }"
+}
+
+# Compare a second gateway, which has the idle watchers, with the first.
+idle_watchers()
+{
+	plain=$gateway first=$endpoint endpoint=127.0.0.1:$((port + 1))
+	start_gateway
+	"$generator" "$endpoint" idle 10000 3600 >idle &
+	pids="$pids $!"
+	within 600 grep -q watching idle || bail "the watches are not created"
+	rm -f ours theirs
+	for _ in $(seq "$rounds"); do
+		put_cost "$endpoint" "$gateway" >>ours
+		put_cost "$first" "$plain" >>theirs
+	done
+	printf '%-34s %10s %10s\n' 'idle watchers' 10000 none
+	print_row "gateway's time for a put, us" 1 "at most 1.2"
 }
 
 skip_without go etcd busybox h2load
 build_generator
 
-first_daemon=pbftd journal_size=256M log_settings=${SETTINGS-}
+first_daemon=pbftd journal_size=256M log_settings=${SETTINGS:-ReadOnly=yes}
 start_cluster
 start_gateway
 start_members
@@ -64,10 +97,15 @@ start_members
 echo "$(etcd --version | head -n 1), $(nproc) processors, load $(cut -d ' ' -f 1 /proc/loadavg)"
 printf '%-34s %10s %10s %6s  %s\n' '' pbft-etcd etcd ratio target
 row "put, 1 connection, ms" 2 "at most 1.2" put 1
-row "put, 64 connections, per second" 1 "at least 3" put 64
-row "get, 64 connections, per second" 1 "at least 3" get 64
+row "put, 64 connections, per second" 1 '' put 64
+row "get, 64 connections, per second" 1 '' get 64
 row "event for 1000 watchers, ms" 2 "at most 1" watch 1000
-generator=with_h2load
-row "put, 64 connections of h2load" 1 "at least 3" put 64
-row "get, 64 connections of h2load" 1 "at least 3" get 64
-echo "peak memory of the gateway: $(sed -n 's/^VmHWM:\s*//p' "/proc/$gateway/status")"
+go_client=$generator generator=with_h2load
+row "put, 64 connections of h2load" 1 '' put 64
+row "get, 64 connections of h2load" 1 '' get 64
+generator=$go_client
+peak_memory
+row "1 MB for 400 watchers, ms" 2 '' large 400
+peak_memory '; the target is at most 150 MB'
+row "update beside 12 lists, ms" 2 "at most 2" update 12
+idle_watchers

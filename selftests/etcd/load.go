@@ -2,12 +2,14 @@
 
 // The load generator of bench.sh, on etcd's Go client.
 //
-//	load ENDPOINT put|get|watch|idle COUNT SECONDS
+//	load ENDPOINT put|get|watch|large|update|idle COUNT SECONDS
 //
 // put and get use COUNT connections, each with one request outstanding. watch has COUNT watchers
 // of one key on 10 connections, and measures from the start of a put to each event. It prints
-// operations or events per second, and the median latency in ms. idle has COUNT connections that
-// watch keys which nobody writes.
+// operations or events per second, and the median latency in ms. large is like watch, with values of
+// 1 MB and a connection for each watcher. update changes one key by transactions, while COUNT lists
+// of 10 MB run on the same connection. idle has COUNT watchers of keys that nobody writes, on up to
+// 100 connections.
 package main
 
 import (
@@ -84,30 +86,79 @@ func watch(clients []*clientv3.Client, count int) <-chan time.Time {
 	return arrivals
 }
 
+func updates(client *clientv3.Client, lists int, duration time.Duration) (all []time.Duration) {
+	have := must(client.Get(ctx, "pod/", clientv3.WithPrefix(), clientv3.WithCountOnly())).Count
+	for ; have < 5000; have += 100 {
+		var puts []clientv3.Op
+		for i := have; i < have+100; i++ {
+			puts = append(puts, clientv3.OpPut(fmt.Sprint("pod/", i), strings.Repeat("v", 2000)))
+		}
+		must(client.Txn(ctx).Then(puts...).Commit())
+	}
+	var running sync.WaitGroup
+	end := time.Now().Add(duration)
+	for i := 0; i < lists; i++ {
+		running.Add(1)
+		go func() {
+			defer running.Done()
+			for time.Now().Before(end) {
+				must(client.Get(ctx, "pod/", clientv3.WithPrefix()))
+			}
+		}()
+	}
+	// The pause spreads the samples over the time, or quick phases would supply most of them.
+	for ; time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		start := time.Now()
+		must(client.Txn(ctx).If(clientv3.Compare(clientv3.Version("key"), ">", 0)).
+			Then(clientv3.OpPut("key", value)).Else(clientv3.OpGet("key")).Commit())
+		all = append(all, time.Since(start))
+	}
+	running.Wait()
+	return all
+}
+
+func events(connections, count int, value string, duration time.Duration) (all []time.Duration) {
+	clients := connect(connections + 1)
+	arrivals := watch(clients[1:], count)
+	for end := time.Now().Add(duration); time.Now().Before(end); {
+		start := time.Now()
+		must(clients[0].Put(ctx, "watched", value))
+		for i := 0; i < count; i++ {
+			all = append(all, (<-arrivals).Sub(start))
+		}
+	}
+	return all
+}
+
+// With more than 100 watchers, their keys lie on both sides of those that put writes.
+func idle(count int) {
+	var clients []*clientv3.Client
+	for i := 0; i < count; i++ {
+		if i < 100 {
+			clients = append(clients, connect(1)...)
+		}
+		prefix := fmt.Sprint([]string{"quiet/", "calm/"}[i/100%2], i, "/")
+		<-clients[i%100].Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+	}
+	fmt.Println("watching")
+}
+
 func main() {
 	mode, count := os.Args[2], must(strconv.Atoi(os.Args[3]))
 	duration := must(time.ParseDuration(os.Args[4] + "s"))
 	var all []time.Duration
-	if mode == "idle" {
-		for i, client := range connect(count) {
-			<-client.Watch(ctx, fmt.Sprint("quiet/", i, "/"), clientv3.WithPrefix(),
-				clientv3.WithCreatedNotify())
-		}
-		fmt.Println("watching")
+	switch mode {
+	case "idle":
+		idle(count)
 		time.Sleep(duration)
 		return
-	}
-	if mode == "watch" {
-		clients := connect(11)
-		arrivals := watch(clients[1:], count)
-		for end := time.Now().Add(duration); time.Now().Before(end); {
-			start := time.Now()
-			must(clients[0].Put(ctx, "watched", value))
-			for i := 0; i < count; i++ {
-				all = append(all, (<-arrivals).Sub(start))
-			}
-		}
-	} else {
+	case "watch":
+		all = events(10, count, value, duration)
+	case "large":
+		all = events(count, count, strings.Repeat("v", 1000000), duration)
+	case "update":
+		all = updates(connect(1)[0], count, duration)
+	default:
 		clients := connect(count)
 		all = requests(clients, mode == "put", time.Now().Add(duration))
 	}
