@@ -4,6 +4,7 @@
 #include "../fake-clock.h"
 #include "../requests.h"
 #include "../tap.h"
+#include "services/mvcc/mvcc.h"
 #include "store/cache.h"
 
 #define HOSTILE		101
@@ -11,8 +12,9 @@
 #define MIB		(1u << 20)
 #define BYTES(s)	((struct pbft_slice){ s, sizeof(s) - 1 })
 #define ALL_KEYS	"\1\0\0\0\0\1\0\0\0\0"
-/* Requests of mvcc: compare all values with "x", delete all keys, and put "k" in two ways. */
+/* Requests of mvcc: compare all values with "x", get or delete all keys, and put "k" in two ways. */
 #define COMPARE		BYTES("\4\0\1\4\3" ALL_KEYS "\1\0\0\0x\0\0")
+#define RANGE_ALL	BYTES("\1\0" ALL_KEYS "\0\0\0\0\0\0\0\0\0\0\0\0")
 #define DELETE_ALL	BYTES("\3\0" ALL_KEYS)
 #define PUT_AGAIN	BYTES("\2\10\1\0\0\0k\0\0\0\0\0\0\0\0\0\0\0\0")
 #define PUT_EMPTY	BYTES("\2\0\1\0\0\0k\0\0\0\0\0\0\0\0\0\0\0\0")
@@ -71,14 +73,23 @@ static u64 growth(struct pbft_slice op)
 
 static void test_mvcc_work(void)
 {
+	struct pbft_slice result;
+	size_t page;
+
 	rq_open("mvcc", 3);
 	fill(0, 1000);
 	ok(rq_reads(requests(COMPARE, 1)), "a READ compares a thousand values");
 	ok(!rq_reads(requests(COMPARE, 56)) && rq_store->apply->read_records < 10000,
 	   "a READ that does so 56 times is given up early, and has to be ordered");
+	page = rq_call(HOSTILE, requests(RANGE_ALL, 1)).len;
+	rq_add(HOSTILE, requests(COMPARE, 64));
+	result = rq_call(HOSTILE, requests(RANGE_ALL, 1));
+	ok(!code_of(result) && result.len < page, "a range beyond the budget gets a shorter page");
 	fill(1000, PBFT_MVCC_KEYS_MAX);
 	rq_call(HOSTILE, rq_packed(requests(COMPARE, 40), 64));
 	ok(work() < PBFT_REQUEST_WORK, "2560 packed transactions have one budget");
+	rq_add(HOSTILE, requests(COMPARE, 1));
+	ok(rq_call(HOSTILE, list()).len > 5000, "a LIST gets a page although its key's work is spent");
 	rq_call(HOSTILE, rq_packed(list(), 64));
 	ok(work() > PBFT_REQUEST_WORK && work() < 3 * PBFT_REQUEST_WORK / 2,
 	   "packed LISTs pay for their values, and become shorter");
@@ -123,6 +134,49 @@ static void test_mvcc_memory(void)
 	   "before version 3, all of them execute");
 }
 
+/* Compact all history, without the grace period that only ticks would end. */
+static int release_history(const struct pbft_service_ops *s, struct pbft_op *op)
+{
+	struct mvcc m;
+
+	rq_must(mvcc_begin(&m, op));
+	m.meta.compacted = m.revision;
+	m.meta.released = m.revision;
+	m.meta_changed = true;
+	return mvcc_end(&m);
+}
+
+static void test_mvcc_cleanup(void)
+{
+	const struct pbft_service_ops releaser = { .name = "mvcc", .execute = release_history };
+	const struct pbft_service_ops *mvcc;
+	u64 used;
+
+	rq_open("mvcc", 3);
+	while (rq_store->used < PBFT_CLEANUP_BYTES + 8 * MIB)
+		rq_call(OTHER, rq_put("k", 56000));
+	mvcc = rq_store->service;
+	rq_store->service = &releaser;
+	rq_call(OTHER, rq_echo(1));
+	rq_store->service = mvcc;
+	used = rq_store->used;
+	rq_call(OTHER, rq_packed(requests(PUT_EMPTY, 16), 16));
+	ok(rq_store->used < used && used - rq_store->used < PBFT_CLEANUP_BYTES + 4 * MIB,
+	   "a batch removes a bounded amount of compacted history");
+	ok(rq_store->apply->budget.account->bytes < MIB, "no key pays for that history");
+}
+
+/* Add @op to a result of rq_packed(). */
+static struct pbft_slice append(struct pbft_slice packed, struct pbft_slice op)
+{
+	struct pbft_kv_writer w = { (u8 *)packed.data, PBFT_OP_MAX, packed.len };
+
+	((struct pbft_packed *)w.out)->count++;
+	mvcc_put(&w, op.len, 2);
+	mvcc_put_bytes(&w, op.data, op.len);
+	return (struct pbft_slice){ w.out, w.len };
+}
+
 static struct pbft_slice piece(u32 index)
 {
 	static u8 buf[PBFT_OP_MAX] = { MVCC_MAGIC, MVCC_OP_UPLOAD };
@@ -146,10 +200,7 @@ static void test_upload(void)
 	rq_call(HOSTILE, piece(1));
 	for (u32 i = 1; i <= 20; i++)
 		rq_add(pbft_subclient(HOSTILE, i), rq_packed(rq_echo(59000), 64));
-	both = rq_packed(piece(0), 1);
-	((struct pbft_packed *)both.data)->count++;
-	memcpy((u8 *)both.data + both.len, "\1\0x", 3);
-	both.len += 3;
+	both = append(rq_packed(piece(0), 1), BYTES("x"));
 	ok(rq_contains(rq_call(HOSTILE, both), PBFT_BUSY_TEXT), "the key's memory is spent");
 	ok(!code_of(rq_call(HOSTILE, piece(1))), "an upload has begun in that packed request too");
 }
@@ -185,6 +236,33 @@ static void test_redis(u32 version)
 	   "a READ pays for matching patterns");
 }
 
+static void test_redis_guarantees(void)
+{
+	const char *scan = "scan \"\" 10 ~200 hash";
+	struct pbft_slice result, both;
+	char command[32];
+
+	rq_open("redis", 3);
+	for (u32 i = 0; i < 10; i++) {
+		snprintf(command, sizeof(command), "set ~%u 1", 200 + i);
+		rq_call(OTHER, redis(command, 1));
+	}
+	ok(rq_reads(redis(scan, 7)) && work() > PBFT_READ_WORK, "a READ of redis may do more work");
+	result = rq_call(OTHER, redis(scan, 100));
+	ok(((const u8 *)result.data)[1] == 100 && work() > PBFT_REQUEST_WORK,
+	   "the first operation of a request is not limited by the budget");
+	ok(!is_busy(OTHER, rq_packed(redis(scan, 50), 3)) && work() < 5 * PBFT_REQUEST_WORK / 4,
+	   "later ones end after their last complete command");
+	rq_call(OTHER, redis("rpush l a a a a a a a a", 32));
+	both = rq_packed(redis(scan, 100), 1);
+	ok(!is_busy(OTHER, append(both, redis("lpos l b", 1))) && work() > PBFT_REQUEST_WORK,
+	   "a short search runs beyond the budget");
+	rq_call(OTHER, redis("rpush l a a a a a a a a", 96));
+	both = rq_packed(redis(scan, 100), 1);
+	ok(!is_busy(OTHER, append(both, redis("lpos l ~2000", 1))),
+	   "so does a longer one whose bytes pay for it");
+}
+
 /* Add requests of @key that write, or replace, somewhat more than PBFT_KEY_BYTES. */
 static void add_rewrites(u32 key)
 {
@@ -199,6 +277,8 @@ static void test_batch_memory(void)
 	ok(rq_contains(rq_run(), PBFT_BUSY_TEXT), "a key's packed operations have a bound in bytes");
 	add_rewrites(HOSTILE);
 	ok(!is_busy(OTHER, rq_packed(rq_echo(1), 2)), "another key is not affected");
+	add_rewrites(HOSTILE);
+	ok(!is_busy(HOSTILE, rq_echo(1)), "nor is a request that is not packed");
 	for (u32 key = 200; key < 203; key++)
 		add_rewrites(key);
 	ok(is_busy(OTHER, rq_packed(rq_echo(1), 2)), "the batch has a bound too");
@@ -249,15 +329,18 @@ static void test_shared_memory(void)
 	ok(!is_busy(OTHER, rq_packed(rq_echo(1), 64)) && rq_store->used < used &&
 	   used - rq_store->used < PBFT_CLEANUP_BYTES + 2 * MIB,
 	   "a batch removes a bounded amount of expired data");
+	ok(rq_store->apply->budget.account->bytes < MIB, "no key pays for that");
 }
 
 int main(void)
 {
 	test_mvcc_work();
 	test_mvcc_memory();
+	test_mvcc_cleanup();
 	test_upload();
 	test_redis(2);
 	test_redis(3);
+	test_redis_guarantees();
 	test_batch_memory();
 	test_shared_memory();
 	pbft_store_close(rq_store);

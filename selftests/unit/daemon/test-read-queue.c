@@ -101,16 +101,21 @@ static void send_one(struct load *l, u32 key)
 		pbft_app_read(app, &read);
 }
 
-/* Run the event loop, and return how many operations of the first key it has executed. */
-static u32 run(struct load *all, u32 count)
+static void start(struct load *all)
 {
-	const u64 end = fake_now + RUN;
-
 	loads = all;
 	rq_open("kv", 3);
 	rq_store->service = &service;
 	app = pbft_app_create(rq_store, 0);
 	rq_must(pbft_app_bind(app, &backend));
+}
+
+/* Run the event loop, and return how many operations of the first key it has executed. */
+static u32 run(struct load *all, u32 count)
+{
+	const u64 end = fake_now + RUN;
+
+	start(all);
 	while (fake_now < end) {
 		u64 next = end;
 
@@ -155,6 +160,51 @@ static void test_memory(void)
 	pbft_read_queue_clear(&q);
 }
 
+/* Return how many reads of 100 us @key may execute on arrival in one round. */
+static u32 turn(struct pbft_read_queue *q, u32 key)
+{
+	struct pbft_reader *r = pbft_reader_get(q, key);
+	u32 n;
+
+	for (n = 0; n < 100 && pbft_read_queue_admits(q, r, fake_now); n++) {
+		fake_now += 100 * US;
+		pbft_read_queue_charge(q, r, 100 * US, fake_now);
+	}
+	pbft_read_queue_end_round(q);
+	return n;
+}
+
+static void test_turns(void)
+{
+	struct pbft_read_queue q;
+
+	pbft_read_queue_init(&q);
+	ok(turn(&q, 1) == 5, "a turn takes 0.5 ms");
+	ok(turn(&q, 1) == 40, "or 4 ms once the key is known to be alone");
+	fake_now += 900 * NSEC_PER_MSEC;
+	turn(&q, 2);
+	ok(turn(&q, 2) == 5, "a key is not alone within a second of another's read");
+	pbft_read_queue_clear(&q);
+}
+
+static void test_queued(void)
+{
+	struct load load = { .cost = 100 * US };
+
+	start(&load);
+	for (u32 i = 0; i < 100; i++)
+		send_one(&load, FIRST_KEY);
+	pbft_app_serve_reads(app, fake_now);
+	load.done = 0;
+	pbft_app_serve_reads(app, fake_now);
+	ok(load.done == 5, "a pass serves the queues for 0.5 ms");
+	load.done = 0;
+	fake_now += backend.timeout;
+	pbft_app_serve_reads(app, fake_now);
+	ok(!load.done && !app->reads.bytes, "reads that have waited for Timeout are dropped");
+	pbft_app_destroy(app);
+}
+
 int main(void)
 {
 	const struct load reader = { .cost = 5 * US, .depth = 1, .pause = 100 * US };
@@ -180,6 +230,8 @@ int main(void)
 	ok(kept(writer, heavy, 6) >= 40, "the reads of many keys take about half of the time");
 	ok(kept(writer, excess, 1) >= 75, "a key that floods its queue gets less");
 	ok(kept(heavy, reader, 1) >= 33, "a key with long reads keeps a third beside short ones");
+	test_turns();
+	test_queued();
 	test_memory();
 	pbft_store_close(rq_store);
 	return done_testing();
