@@ -48,7 +48,7 @@ bool pbft_ring_announce(struct pbft_ring *ring);
  */
 void pbft_ring_wake(struct pbft_ring *ring, bool at_once);
 /*
- * Make the next wake-up go to the current task instead of the eventfd, and set its state for
+ * Make urgent wake-ups go to the current task instead of the eventfd, and set its state for
  * schedule(). Return false, and do neither, if the task has work or does not own the ring.
  */
 bool pbft_ring_prepare_wait(struct pbft_ring *ring);

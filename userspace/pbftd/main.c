@@ -132,6 +132,7 @@ static int run_event_loop(struct daemon *d, bool ready)
 	for (;;) {
 		d->backend->wait_until = d->o->user.busy_poll ? 0 : min(d->due, waited + 2 * SIGNAL_INTERVAL);
 		n = d->backend->ops->poll(d->backend);
+		d->backend->wait_until = 0;
 		now = now_ns();
 		if (n >= 0 && !d->backend->lost)
 			d->backend->ops->tick(d->backend, now);

@@ -154,7 +154,7 @@ void pbft_suspect_nacked(struct pbft_core *c, u32 client, u32 by)
 	count_offence(c, cl);
 }
 
-/* The replicas @by have a request of @cl that we cannot order, or lack one that we have proposed. */
+/* The replicas @by have a request of @cl that we cannot order, or lack one that we proposed. */
 void pbft_suspect_disputed(struct pbft_core *c, struct pbft_client *cl, u64 by)
 {
 	if (confirmed_by(c, &cl->owner->suspicion.refused, by))

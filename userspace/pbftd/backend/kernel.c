@@ -595,6 +595,9 @@ static bool answer_and_wait(struct kernel *k, u64 *woke)
 	pbft_spin_on(&k->spin, now);
 	arrived = pbft_nl_answer_and_wait(k->nl);
 	*woke = now_ns();
+	/* An older module returns at once, which must not look like work that arrives quickly. */
+	if (!arrived)
+		k->spin.idle_since = 0;
 	return arrived;
 }
 
