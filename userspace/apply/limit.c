@@ -5,7 +5,6 @@
 #include "core/base/quorum.h"
 #include "limit.h"
 #include "store/state_record.h"
-#include "recent.h"
 
 union record {
 	struct pbft_limit is;
@@ -34,9 +33,6 @@ int pbft_store_limit_load(struct pbft_store *st)
 	struct pbft_limit l;
 	const int err = pbft_store_limit(st, &l);
 
-	/* A cached STATUS of mvcc says whether the store is full. */
-	if (l.bytes && l.bytes != st->limit)
-		pbft_recent_all_changed(st);
 	st->limit = l.bytes ?: st->limit;
 	st->apply->limit_replicated = l.bytes;
 	st->limit_falls_at = l.lower_at;

@@ -13,6 +13,7 @@
  * event's batch.
  */
 #include "apply/cluster_version.h"
+#include "apply/recent.h"
 #include "mvcc.h"
 
 /*
@@ -281,5 +282,8 @@ int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
 	mvcc_put(m->out, ret ? resume : 0, 8);
 	if (version >= 3)
 		mvcc_put(m->out, is_full(m->op->st), 1);
+	/* The limit and the stored results change without the write of any key. */
+	if (m->op->read)
+		pbft_recent_uncached(m->op->st);
 	return min(ret, 0);
 }
