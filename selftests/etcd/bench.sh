@@ -74,9 +74,9 @@ idle_watchers()
 {
 	plain=$gateway first=$endpoint endpoint=127.0.0.1:$((port + 1))
 	start_gateway
-	"$generator" "$endpoint" idle 10000 3600 >idle &
+	"$generator" "$endpoint" idle 10000 3600 >idle.log &
 	pids="$pids $!"
-	within 600 grep -q watching idle || bail "the watches are not created"
+	within 600 grep -q watching idle.log || bail "the watches are not created"
 	rm -f ours theirs
 	for _ in $(seq "$rounds"); do
 		put_cost "$endpoint" "$gateway" >>ours

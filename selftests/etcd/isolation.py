@@ -85,6 +85,20 @@ def beside_lists() -> None:
     until(lambda: metric("buffered_bytes") < 1 << 20)
 
 
+def page_beside_lists() -> None:
+    """a page of 400 KB passes longer lists that wait"""
+    for n in range(40):
+        server.put(b"page/%d" % n, b"x" * 10000)
+    raw = without_stream_windows()
+    for _ in range(4):
+        raw.call("KV/Range", framed(pb.RangeRequest(**JOBS).SerializeToString()))
+        raw.next(h2.events.ResponseReceived)
+    page = pb.RangeRequest(key=b"page/", range_end=b"page0").SerializeToString()
+    equal(raw.call("KV/Range", framed(page)), raw.next(h2.events.ResponseReceived).stream_id)
+    assert metric("buffered_bytes") > 40400000
+    raw.socket.close()
+
+
 def unread_lists() -> None:
     """lists that stay unread are canceled, and their connections stay open"""
     clients = [without_stream_windows() for _ in range(2)]
@@ -117,5 +131,5 @@ def at_compaction() -> None:
     watch.close()
 
 
-run(shared_event, unread_watch, message_size, beside_lists, unread_lists, many_streams,
-    at_compaction)
+run(shared_event, unread_watch, message_size, beside_lists, page_beside_lists, unread_lists,
+    many_streams, at_compaction)

@@ -162,7 +162,7 @@ static void sorted_ranges(void)
 	direct_close();
 }
 
-static int verdict;
+static int verdict, last_error;
 static u32 listed, canceled;
 
 static int admit(void *arg, size_t size, bool complete)
@@ -173,6 +173,7 @@ static int admit(void *arg, size_t size, bool complete)
 static void list_done(void *arg, int err, struct pbft_mvcc_response *res)
 {
 	listed += !err && res->n_kvs == 200;
+	last_error = err;
 	canceled += err == -ECANCELED;
 	pbft_mvcc_response_free(res);
 }
@@ -206,6 +207,20 @@ static void paced_lists(void)
 	pbft_mvcc_readmit(direct.m);
 	direct_run(NSEC_PER_MSEC);
 	ok(canceled == 1, "a refused list ends with that error");
+	fill(20, 1000000);
+	verdict = 0;
+	pbft_mvcc_submit_paced(direct.m, &(struct pbft_mvcc_request){ PBFT_MVCC_RANGE, LIST, .limit = 20 },
+			       0, admit, list_done, NULL);
+	direct_run(NSEC_PER_MSEC);
+	verdict = -ECANCELED;
+	direct_run(NSEC_PER_MSEC);
+	ok(canceled == 2, "so does one whose large values are being fetched");
+	verdict = PBFT_MVCC_TOO_LARGE;
+	pbft_mvcc_submit_paced(direct.m,
+			       &(struct pbft_mvcc_request){ PBFT_MVCC_DELETE, PBFT_MVCC_PREV_KV, LIST }, 0,
+			       admit, list_done, NULL);
+	direct_run(DIRECT_TIMEOUT);
+	ok(last_error == -ENODATA, "a write that has executed is never reported as refused");
 	direct_close();
 }
 

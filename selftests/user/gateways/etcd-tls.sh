@@ -58,7 +58,10 @@ check "a certificate without its key leaves the old one in use" serves old.crt
 mv renewed.key server.key
 kill -HUP "$gateway"
 check "the renewed certificate is served, and SIGHUP does no harm" serves renewed.crt
-cat sibling.crt >>store.crt
+cp store.crt old.crt
+iconv -t utf-16 sibling.crt >>store.crt
+check "an authority in UTF-16 is not skipped silently" logs 'store.crt: .*UTF-16'
+cat old.crt sibling.crt >store.crt
 check "a further authority needs no restart" as other
 cp expired.key server.key && cp expired.crt server.crt
 check "the log says that the gateway's certificate has expired" logs "gateway's certificate has expired"

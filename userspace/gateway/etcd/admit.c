@@ -3,20 +3,23 @@
  * Bounds the memory for responses. A request does not show how large its response will be, so each
  * executes at once. Only a response that turns out large needs a place in its size class, and waits
  * if there is none. It keeps its connection's place until the client has read it. It keeps the
- * gateway's only while it is read from the cluster, so a slow client delays no other.
+ * gateway's only while it is read from the cluster, so a slow client delays no other, unless the
+ * unread lists approach the limit of the buffers.
  */
 #include <errno.h>
 
 #include "gateway.h"
 
+#define ONE_REPLY	PBFT_OP_MAX	/* what counts as small while very many responses are */
 #define SMALL_RESPONSE	(MIB / 4)
-#define VALUE_RESPONSE	(4 * MIB)
+#define MEDIUM_RESPONSE	(4 * MIB)
 #define UNADMITTED_MAX	(256 * MIB)
 
 static const struct {
 	u32 conn, gateway;
 } places[SIZE_CLASSES] = {
 	[SIZE_VALUE] = { 16, 64 },
+	[SIZE_PAGE] = { 16, 32 },
 	[SIZE_LIST] = { 4, 16 },
 };
 
@@ -26,42 +29,69 @@ static void set_unadmitted(struct call *call, size_t bytes)
 	call->unadmitted = bytes;
 }
 
-int admit_response(struct call *call, size_t bytes, bool complete)
+static bool take_place(struct call *call, enum size_class size)
 {
-	const enum size_class size = bytes <= SMALL_RESPONSE ? SIZE_SMALL :
-				     complete && bytes <= VALUE_RESPONSE ? SIZE_VALUE : SIZE_LIST;
 	struct conn *c = call->conn;
 	struct gateway *g = c->g;
+
+	if (call->size == size)
+		return true;
+	if (c->admitted[size] == places[size].conn || g->reading[size] == places[size].gateway ||
+	    (size >= SIZE_PAGE && g->unread_lists > BUFFERED_MAX / 2))
+		return false;
+	if (call->size) {
+		g->reading[call->size]--;
+		admit_release(call);
+	}
+	call->size = size;
+	c->admitted[size]++;
+	g->reading[size]++;
+	set_unadmitted(call, 0);
+	return true;
+}
+
+static bool find_place(struct call *call, size_t bytes, bool complete)
+{
+	if (bytes > MEDIUM_RESPONSE)
+		return take_place(call, SIZE_LIST);
+	return call->size || take_place(call, complete ? SIZE_VALUE : SIZE_PAGE) ||
+	       take_place(call, SIZE_LIST);
+}
+
+int admit_response(struct call *call, size_t bytes, bool complete)
+{
+	const struct gateway *g = call->conn->g;
 
 	call->held = false;
 	if (call->finished)
 		return -ECANCELED;
-	if (call->size)
-		return 0;
-	if (size && c->admitted[size] < places[size].conn && g->reading[size] < places[size].gateway) {
-		call->size = size;
-		c->admitted[size]++;
-		g->reading[size]++;
-		set_unadmitted(call, 0);
+	if (!call->size && bytes <= (g->unadmitted < UNADMITTED_MAX / 4 ? SMALL_RESPONSE : ONE_REPLY)) {
+		set_unadmitted(call, bytes);
 		return 0;
 	}
+	if (find_place(call, bytes, complete))
+		return 0;
 	/* The size of a complete response includes values that have not been read yet. */
-	if (!complete)
+	if (!call->size && !complete)
 		set_unadmitted(call, bytes);
-	if (g->unadmitted > UNADMITTED_MAX && call->unadmitted > SMALL_INPUT)
+	if (g->unadmitted > UNADMITTED_MAX && call->unadmitted > ONE_REPLY)
 		return ERR_TOO_MANY_REQUESTS;
-	call->held = size;
-	return call->held ? -EAGAIN : 0;
+	call->held = true;
+	return -EAGAIN;
 }
 
 void admit_answered(struct call *call)
 {
+	struct gateway *g = call->conn->g;
+
 	call->held = false;
 	set_unadmitted(call, 0);
 	if (!call->size)
 		return;
-	call->conn->g->reading[call->size]--;
-	pbft_mvcc_readmit(call->conn->g->mvcc);
+	g->reading[call->size]--;
+	call->unread_lists = call->size >= SIZE_PAGE ? call_unread(call) : 0;
+	g->unread_lists += call->unread_lists;
+	pbft_mvcc_readmit(g->mvcc);
 }
 
 void admit_release(struct call *call)
@@ -69,5 +99,6 @@ void admit_release(struct call *call)
 	if (!call->size)
 		return;
 	call->conn->admitted[call->size]--;
+	call->conn->g->unread_lists -= call->unread_lists;
 	pbft_mvcc_readmit(call->conn->g->mvcc);
 }

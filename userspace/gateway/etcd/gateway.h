@@ -79,7 +79,13 @@ struct method {
 #define SAMPLES		10
 
 /* Responses of different sizes have separate limits, so that none waits for a larger one. */
-enum size_class { SIZE_SMALL, SIZE_VALUE, SIZE_LIST, SIZE_CLASSES };
+enum size_class {
+	SIZE_SMALL,
+	SIZE_VALUE,	/* it is known to have at most a few large values */
+	SIZE_PAGE,	/* a list that may yet turn out short */
+	SIZE_LIST,
+	SIZE_CLASSES,
+};
 
 struct gateway {
 	struct pbft_client *client;
@@ -101,6 +107,7 @@ struct gateway {
 	/* The responses that are being read from the cluster (admit.c). */
 	u32 reading[SIZE_CLASSES];
 	size_t unadmitted;		/* bytes that the small and the waiting ones hold */
+	size_t unread_lists;		/* bytes of the lists that clients are reading */
 
 	/* The state of watches (watch.c). */
 	struct list_head streams;
@@ -157,6 +164,7 @@ struct conn {
 	void *session;			/* private state of @protocol */
 	bool readable, hung_up;
 	bool has_called;	/* the client has sent the complete headers of a request */
+	bool leaving;			/* the client has sent GOAWAY */
 	bool closing;			/* close the connection once @out is written */
 	struct buf in, out;
 	size_t out_at;
@@ -202,7 +210,7 @@ struct call {
 	bool counted;			/* in conn->requests */
 	enum size_class size;
 	bool held;			/* the response waits for admission */
-	size_t unadmitted;		/* its share of the same field in struct gateway */
+	size_t unadmitted, unread_lists;	/* its shares of these fields of struct gateway */
 	void (*reply)(struct call *call, const struct pbft_mvcc_response *res);
 	struct watch_stream *watches;
 
@@ -289,7 +297,7 @@ static inline bool call_is_stream(const struct call *call)
 
 /* Decide for the call's response, like a pbft_mvcc_admit_fn. */
 int admit_response(struct call *call, size_t bytes, bool complete);
-/* Called when the cluster has answered the call, and when the call is freed. */
+/* Called once the call has its response, and when the call is freed. */
 void admit_answered(struct call *call);
 void admit_release(struct call *call);
 

@@ -49,7 +49,8 @@ void health_check(struct call *call, const void *request)
 {
 	const struct gateway *g = call->conn->g;
 
-	if (g->revoked || has_parameter(call, "serializable=true"))
+	if (g->revoked || has_parameter(call, "serializable=true") ||
+	    has_parameter(call, "exclude=linearizable_read"))
 		send_health(call, !g->revoked && !g->wrong_service);
 	else if (g->no_leader)
 		send_health(call, false);

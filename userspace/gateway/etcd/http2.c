@@ -22,6 +22,13 @@ static bool is_request(const nghttp2_frame *f)
 	return f->hd.type == NGHTTP2_HEADERS && f->headers.cat == NGHTTP2_HCAT_REQUEST;
 }
 
+/* grpc-go leaves with a GOAWAY that nghttp2 finds invalid, which is no refusal to log. */
+static int on_begin_frame(nghttp2_session *s, const nghttp2_frame_hd *hd, void *conn)
+{
+	((struct conn *)conn)->leaving |= hd->type == NGHTTP2_GOAWAY;
+	return 0;
+}
+
 static int on_begin_headers(nghttp2_session *s, const nghttp2_frame *f, void *conn)
 {
 	struct call *call;
@@ -92,7 +99,7 @@ static int on_data(nghttp2_session *s, u8 flags, s32 stream_id, const u8 *data, 
 /* nghttp2 refuses streams and connections by itself, which shows only in the frames that it sends. */
 static void log_refusal(struct conn *c, const nghttp2_frame *f)
 {
-	if (f->hd.type == NGHTTP2_GOAWAY && f->goaway.error_code)
+	if (f->hd.type == NGHTTP2_GOAWAY && f->goaway.error_code && !c->leaving)
 		peer_log(&c->peer, "the connection is closed: HTTP/2 %s %.*s",
 			 nghttp2_http2_strerror(f->goaway.error_code), (int)f->goaway.opaque_data_len,
 			 (const char *)f->goaway.opaque_data ?: "");
@@ -234,6 +241,7 @@ static bool http2_open(struct conn *c)
 	nghttp2_session *s = NULL;
 
 	if (!nghttp2_session_callbacks_new(&cb) && !nghttp2_option_new(&option)) {
+		nghttp2_session_callbacks_set_on_begin_frame_callback(cb, on_begin_frame);
 		nghttp2_session_callbacks_set_on_begin_headers_callback(cb, on_begin_headers);
 		nghttp2_session_callbacks_set_on_header_callback(cb, on_header);
 		nghttp2_session_callbacks_set_on_frame_recv_callback(cb, on_frame);

@@ -285,9 +285,9 @@ static void answered(void *arg, int err, struct pbft_mvcc_response *res)
 
 	call->executing--;
 	c->executing--;
-	admit_answered(call);
 	monitor_response(g, err, res);
 	answer(s, err, res);
+	admit_answered(call);
 	pbft_mvcc_response_free(res);
 	free(s);
 	call_wake(call);

@@ -47,6 +47,9 @@ static int log_verification(int good, X509_STORE_CTX *store)
 	const X509 *cert = X509_STORE_CTX_get_current_cert(store) ?: X509_STORE_CTX_get0_cert(store);
 	const struct conn *c = SSL_get_app_data(ssl);
 
+	if (!good && X509_STORE_CTX_get_error_depth(store))
+		peer_log(&c->peer, "an authority in the chain of this certificate is refused: %s",
+			 describe(X509_STORE_CTX_get0_cert(store)));
 	if (!good)
 		peer_log(&c->peer, "the client's certificate is refused under --tls-client-ca: %s: %s",
 			 X509_verify_cert_error_string(X509_STORE_CTX_get_error(store)), describe(cert));
@@ -84,10 +87,30 @@ static SSL_CTX *fail(SSL_CTX *ctx, const char *file, const char *what)
 	return NULL;
 }
 
+/* OpenSSL skips what is not PEM, and would so drop a certificate in UTF-16 without a word. */
+static bool is_text(const char *file)
+{
+	struct stat sb;
+	FILE *f = !stat(file, &sb) && S_ISREG(sb.st_mode) ? fopen(file, "re") : NULL;
+	int c;
+
+	if (!f)
+		return true;
+	while ((c = getc(f)) > 0)
+		;
+	fclose(f);
+	if (!c)
+		report_error("%s: cannot load it: it has UTF-16 or binary data; save it as PEM in ASCII", file);
+	return c;
+}
+
 static SSL_CTX *load(const char *cert, const char *key, const char *client_ca)
 {
-	SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
+	SSL_CTX *ctx;
 
+	if (!is_text(cert) || !is_text(key) || !is_text(client_ca))
+		return NULL;
+	ctx = SSL_CTX_new(TLS_server_method());
 	if (!ctx)
 		return fail(ctx, "OpenSSL", "TLS");
 	SSL_CTX_set_default_passwd_cb(ctx, no_passphrase);
@@ -118,7 +141,8 @@ static bool files_changed(struct tls *tls)
 	for (int i = 0; i < FILES; i++) {
 		struct stat now, *seen = &tls->seen[i];
 
-		if (stat(tls->file[i], &now))
+		/* A pipe can be read only once. */
+		if (stat(tls->file[i], &now) || !S_ISREG(now.st_mode))
 			now = (struct stat){ 0 };
 		changed |= now.st_dev != seen->st_dev || now.st_ino != seen->st_ino ||
 			   now.st_size != seen->st_size || now.st_ctim.tv_sec != seen->st_ctim.tv_sec ||

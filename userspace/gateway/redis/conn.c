@@ -154,13 +154,16 @@ void conn_drain(struct gateway *f)
 
 	f->stopping = true;
 	for (struct conn *c = f->first; c; c = c->next) {
+		/* A client may read its replies only after it has sent its whole pipeline. */
+		const bool open = c->fd >= 0 && peer_discard_input(c->fd);
+
 		if (c->fd < 0 || c->busy || c->n || c->out.len)
 			continue;
 		if (!c->close_at) {
 			shutdown(c->fd, SHUT_WR);
 			c->close_at = now + LINGER_TIME;
 		}
-		if (!peer_discard_input(c->fd) || now >= c->close_at)
+		if (!open || now >= c->close_at)
 			drop(c);
 	}
 }

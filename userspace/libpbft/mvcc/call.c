@@ -193,11 +193,12 @@ bool mvcc_call_may_grow(struct mvcc_call *c, bool complete, void (*resume)(struc
 	const int err = c->fetch.bytes > c->arena.limit ? -EFBIG :
 			c->admit ? c->admit(c->arg, bytes, complete) : 0;
 
+	c->admitted = bytes;
 	c->resume = err == -EAGAIN ? resume : NULL;
 	if (c->resume)
 		list_move_tail(&c->waiting, &c->task.m->wait_to_grow);
 	else if (err)
-		mvcc_call_finish(c, err);
+		mvcc_call_finish(c, err > 0 && c->writes ? -ENODATA : err);
 	return !err;
 }
 

@@ -48,6 +48,14 @@ static u32 flags_to_send(const struct mvcc_poller *f)
 	return (f->flags & ~(brief ? PBFT_MVCC_PREV_KV : 0)) | (f->at.index ? MVCC_NO_WAIT : 0);
 }
 
+/* A watch that follows a list is usually one reply behind, and should not wait for other lists. */
+static enum mvcc_mode mode_of(const struct mvcc_poller *f)
+{
+	if (f->kind == MVCC_POLL_CURRENT)
+		return MVCC_POLL;
+	return f->kind == MVCC_POLL_BEHIND && !f->replies ? MVCC_READ : MVCC_BULK;
+}
+
 /*
  * Poll for events. If the previous result ended inside a revision, read only the rest of that
  * revision, and do not wait.
@@ -63,7 +71,7 @@ static void poll_events(struct mvcc_poller *f)
 	mvcc_put(&w, rest ? 0 : f->task.m->client->batch, 8);
 	mvcc_put_range(&w, f->span.range.key, f->span.range.end);
 	f->sent_at = now_ns();
-	if (mvcc_send(&f->task, f->kind ? MVCC_BULK : MVCC_POLL, MVCC_OP_EVENTS, &w, page_arrived, NULL))
+	if (mvcc_send(&f->task, mode_of(f), MVCC_OP_EVENTS, &w, page_arrived, NULL))
 		finish(f, -ENOMEM, 0);
 }
 

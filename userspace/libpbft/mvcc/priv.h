@@ -133,6 +133,7 @@ struct mvcc_fetch {
 	size_t next, offset;	/* index in @missing and offset of the next piece to request */
 	u32 in_flight;
 	struct mvcc_arena *arena;
+	int (*check)(struct mvcc_task *t);	/* if set, an error from it ends the fetch early */
 	void (*done)(struct mvcc_task *t, int err);
 };
 
@@ -200,6 +201,7 @@ struct mvcc_call {
 	size_t uploaded;		/* bytes of @encoded that are queued or sent */
 
 	pbft_mvcc_admit_fn admit;
+	size_t admitted;		/* the size that @admit was last asked for */
 	void (*resume)(struct mvcc_call *c);	/* set while the call waits for @admit */
 
 	/* If set, only the keys for which this returns true go into the response. */

@@ -122,8 +122,19 @@ static void values_fetched(struct mvcc_task *t, int err)
 	mvcc_call_finish(c, 0);
 }
 
+/* A response that has been admitted whole waits no more, but its caller may still give it up. */
+static int check_wanted(struct mvcc_task *t)
+{
+	const struct mvcc_call *c = to_call(t);
+	const int err = c->admit(c->arg, c->admitted, true);
+
+	return err == -EAGAIN ? 0 : err;
+}
+
 static void fetch_values(struct mvcc_call *c)
 {
+	if (c->admit && c->fetch.bytes > MVCC_PORTION)
+		c->fetch.check = check_wanted;
 	if (!c->fetch.count || mvcc_call_may_grow(c, true, fetch_values))
 		mvcc_fetch_start(&c->fetch, &c->task, &c->arena, values_fetched);
 }

@@ -102,6 +102,8 @@ static void piece_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_r
 	const struct piece *p = arg;
 
 	p->fetch->in_flight--;
+	if (!err && p->fetch->check)
+		err = p->fetch->check(t);
 	if (!err && r->left != p->len)
 		err = -EBADMSG;
 	if (!err)

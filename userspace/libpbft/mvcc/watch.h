@@ -90,7 +90,7 @@ struct mvcc_watches {
 	struct mvcc_task task;		/* its timer is mvcc_watches_plan() */
 	struct pbft_interval *index;
 	u32 with_prev;			/* how many watches of @index have PBFT_MVCC_PREV_KV */
-	/* The group's cursor, followed by those of the live watches that are not members. */
+	/* The group's cursor, then those of the other live watches, least recently served first. */
 	struct list_head cursors;
 	struct list_head members;
 	struct mvcc_cursor group;	/* it is live if it has members */

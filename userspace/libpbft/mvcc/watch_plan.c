@@ -107,7 +107,8 @@ static bool lacks_poller(const struct pbft_mvcc *m, const struct mvcc_cursor *c,
 
 /*
  * Set up @f for the watches of its kind that no poller serves, or return false if there are none.
- * If their revisions are far apart, @f serves only those at the newest revisions.
+ * If their revisions are far apart, @f serves only those near the newest one, or among watches that
+ * catch up, near the one that has waited longest.
  */
 static bool plan(struct pbft_mvcc *m, struct mvcc_poller *f)
 {
@@ -115,7 +116,7 @@ static bool plan(struct pbft_mvcc *m, struct mvcc_poller *f)
 	struct mvcc_range range;
 
 	list_for_each_entry(c, &m->watches->cursors, node)
-		if ((!front || c->next > front->next) && lacks_poller(m, c, f->kind))
+		if ((!front || (!f->kind && c->next > front->next)) && lacks_poller(m, c, f->kind))
 			front = c;
 	if (!front)
 		return false;
@@ -125,7 +126,7 @@ static bool plan(struct pbft_mvcc *m, struct mvcc_poller *f)
 	range = front->span.range;
 	list_for_each_entry(c, &m->watches->cursors, node) {
 		if (f->kind == MVCC_POLL_ALONE || position_of(m, c) + NEAR < position_of(m, front) ||
-		    !lacks_poller(m, c, f->kind))
+		    position_of(m, c) > position_of(m, front) + NEAR || !lacks_poller(m, c, f->kind))
 			continue;
 		f->after = min(f->after, position_of(m, c));
 		f->flags |= c->flags | (c->sync >= c->next ? MVCC_NO_WAIT : 0);
