@@ -145,7 +145,8 @@ bool pbft_subclient_move(struct pbft_client *c, u64 now)
 	if (!client_may_move(c))
 		return false;
 	if (c->begun) {
-		c->sub.tried = !c->sub.index;
+		/* Skip the registered id. It is nearly always in use, even if its lease is forgotten. */
+		c->sub.tried = 1;
 		c->sub.must_share = true;
 	}
 	/* Some replicas may have granted us the id, which its real holder needs. */

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "libpbft/client_priv.h"
 #include "../fake-clock.h"
 #include "../fake-cluster.h"
 #include "libpbft/client.h"
@@ -421,6 +422,17 @@ static void test_idle(void)
 	finish();
 }
 
+/* In a new epoch the replicas know no leases, and would give the registered id to anybody. */
+static void test_move(void)
+{
+	start();
+	ok(pbft_subclient_move(client, now_ns()) && client->sub.index, "a client moves to a sub-client id");
+	client->begun = true;
+	ok(pbft_subclient_move(client, now_ns()) && client->sub.index,
+	   "if it loses that, it does not take the registered id from its holder");
+	finish();
+}
+
 /* Three replicas answer, and those in the bitmap @dropped no longer have the result. */
 static void test_dropped(u32 dropped, int err)
 {
@@ -448,6 +460,7 @@ int main(void)
 	test_stray_hello();
 	test_close();
 	test_idle();
+	test_move();
 	test_dropped(1, 0);
 	test_dropped(4, 0);
 	test_dropped(3, -ENODATA);
