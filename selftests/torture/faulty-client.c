@@ -110,6 +110,8 @@ static void send_read(struct pbft_client *c, u8 type, u32 garbled)
 	memcpy(m->op, buffer, len);
 	while (garbled--)
 		bytes[below(total)] = random();
+	/* A later generation would retire the key that all our messages use, and so end the fault. */
+	m->hdr.key_id = 0;
 	pbft_client_to_all(c, m, total);
 	pbft_transport_flush(c->transport);
 }
