@@ -59,6 +59,8 @@ class Network:
                 packet = self._capture.recv(CAPTURED)
             except BlockingIOError:
                 return
+            if packet[15] == CLIENT_HOST:       # the faulty client sends messages of any type
+                continue
             message = self._keys.plaintext(packet[PAYLOAD:], packet[15], packet[19])
             if message:
                 epoch, seq, digest, state = CHECKPOINT.unpack_from(message)
