@@ -32,6 +32,11 @@ for name in $("$work/tests" -test.list "${1:-.}"); do
 		skip "$name" "it manipulates etcd's members"
 		continue
 		;;
+	TestWatchFragment*)
+		# isolation.py tests fragments.
+		skip "$name" "it expects ten revisions in one response of 10 MiB, above gRPC's default limit"
+		continue
+		;;
 	esac
 	if ! "$work/tests" -test.v -test.timeout 5m -test.run "^$name\$" >out 2>&1; then
 		head -n 20 out | cut -c 1-300 | sed 's/^/# /'

@@ -121,6 +121,18 @@ def many_streams() -> None:
     raw.socket.close()
 
 
+def fragments() -> None:
+    """a revision of 10 MB comes whole, or in fragments if the watcher accepts them"""
+    create = '{"key":"am9iLw==","range_end":"am9iMA==","prev_kv":true,"fragment":%s}'
+    whole, parts = json_watch(create % "false"), json_watch(create % "true")
+    server.kv.DeleteRange(pb.DeleteRangeRequest(**JOBS), WAIT_MAX)
+    for s, wanted in (whole, [(10, None)]), (parts, [(1, True)] * 9 + [(1, None)]):
+        with s, s.makefile("rb") as lines:
+            for count, fragment in wanted:
+                result = json.loads(lines.read(int(lines.readline(), 16) + 2))["result"]
+                equal((len(result["events"]), result.get("fragment")), (count, fragment))
+
+
 def at_compaction() -> None:
     """the events of the compacted revision have no previous version, and later ones have"""
     _, compacted, last = (server.put(b"c", value) for value in (b"1", b"2", b"3"))
@@ -132,4 +144,4 @@ def at_compaction() -> None:
 
 
 run(shared_event, unread_watch, message_size, beside_lists, page_beside_lists, unread_lists,
-    many_streams, at_compaction)
+    many_streams, fragments, at_compaction)
