@@ -126,11 +126,11 @@ def fragments() -> None:
     create = '{"key":"am9iLw==","range_end":"am9iMA==","prev_kv":true,"fragment":%s}'
     whole, parts = json_watch(create % "false"), json_watch(create % "true")
     server.kv.DeleteRange(pb.DeleteRangeRequest(**JOBS), WAIT_MAX)
-    for s, wanted in (whole, [(10, None)]), (parts, [(1, True)] * 9 + [(1, None)]):
+    for s, wanted in (whole, [(10, False)]), (parts, [(1, True)] * 9 + [(1, False)]):
         with s, s.makefile("rb") as lines:
             for count, fragment in wanted:
                 result = json.loads(lines.read(int(lines.readline(), 16) + 2))["result"]
-                equal((len(result["events"]), result.get("fragment")), (count, fragment))
+                equal((len(result["events"]), result.get("fragment", False)), (count, fragment))
 
 
 def at_compaction() -> None:
