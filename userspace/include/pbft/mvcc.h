@@ -24,7 +24,8 @@
 extern "C" {
 #endif
 
-#define PBFT_MVCC_KEY_MAX	500		/* a key has 1 to this many bytes */
+#define PBFT_MVCC_LONG_KEY_MAX	4096		/* a key has 1 to this many bytes */
+#define PBFT_MVCC_KEY_MAX	500		/* the same limit before cluster version 3 */
 #define PBFT_MVCC_VALUE_MAX	(1536 * 1024)
 #define PBFT_MVCC_REQUEST_MAX	(1552 * 1024)	/* max. bytes of an encoded request */
 #define PBFT_MVCC_LIST_MAX	128	/* max. comparisons, or requests in one branch */
@@ -58,6 +59,7 @@ enum pbft_mvcc_error {
 	PBFT_MVCC_LEASE_TTL,		/* the TTL is above PBFT_MVCC_TTL_MAX */
 	PBFT_MVCC_LEASE_FULL,		/* the lease already has PBFT_MVCC_KEYS_MAX keys */
 	PBFT_MVCC_OTHER_SERVICE,	/* the cluster runs a service other than mvcc */
+	PBFT_MVCC_DENIED,		/* the client's role lacks a permission */
 };
 
 /* Return the message for any error of this interface. */

@@ -33,6 +33,13 @@ void mvcc_release(struct mvcc *m)
 	}
 }
 
+void mvcc_compact(struct mvcc *m, u64 revision)
+{
+	m->meta.compacted = revision;
+	m->meta_changed = true;
+	mvcc_release(m);
+}
+
 int mvcc_op_compact(struct mvcc *m, struct mvcc_reader *r)
 {
 	const s64 revision = mvcc_get(r, 8);
@@ -43,9 +50,7 @@ int mvcc_op_compact(struct mvcc *m, struct mvcc_reader *r)
 		return PBFT_MVCC_COMPACTED;
 	if ((u64)revision > m->revision)
 		return PBFT_MVCC_FUTURE_REVISION;
-	m->meta.compacted = revision;
-	m->meta_changed = true;
-	mvcc_release(m);
+	mvcc_compact(m, revision);
 	mvcc_put(m->out, m->revision, 8);
 	return 0;
 }

@@ -33,7 +33,7 @@ static int dispatch(struct mvcc *m, struct mvcc_reader *r)
 }
 
 /* Execute @op. Its result is MVCC_MAGIC, a result code, and the fields that its handler appends. */
-static int execute(const struct pbft_service_ops *s, struct pbft_op *op)
+int mvcc_execute(const struct pbft_service_ops *s, struct pbft_op *op)
 {
 	struct mvcc_reader r = { op->data, op->len, false };
 	struct mvcc m;
@@ -55,13 +55,3 @@ static int execute(const struct pbft_service_ops *s, struct pbft_op *op)
 	mvcc_patch(m.out, 1, ret, 1);
 	return op->read ? 0 : mvcc_purge_after(&m, revision) ?: mvcc_end(&m);
 }
-
-const struct pbft_service_ops pbft_service_mvcc = {
-	.name = "mvcc",
-	.reads = true,
-	.confines = true,
-	.batch_growth = mvcc_batch_growth,
-	.execute = execute,
-	.needs_ticks = mvcc_needs_ticks,
-	.tick = mvcc_tick,
-};

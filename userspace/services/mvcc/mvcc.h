@@ -24,6 +24,7 @@ extern const struct pbft_service_ops pbft_service_mvcc;
  */
 enum mvcc_record {
 	MVCC_ATTACHED = 'A',	/* followed by a lease id and a key attached to that lease */
+	MVCC_RETENTION = 'C',	/* the voters' votes for automatic compaction */
 	MVCC_DEADLINE = 'D',	/* followed by a deadline and the id of a lease that expires then */
 	MVCC_EVENT = 'E',	/* followed by the event's position in the history */
 	MVCC_HEAD = 'K',	/* followed by a user's key; describes its newest version */
@@ -304,6 +305,8 @@ void mvcc_offer_write(struct mvcc *m, struct pbft_slice key, const struct mvcc_v
 int mvcc_lease_check(struct mvcc *m, u64 lease);
 /* Move @key from lease @from to lease @to. A lease id of 0 means no lease. */
 int mvcc_lease_move(struct mvcc *m, struct pbft_slice key, u64 from, u64 to);
+/* Compact the history to @revision, which is at most the current one. */
+void mvcc_compact(struct mvcc *m, u64 revision);
 /* Background work for expiry and compaction. Each call does a bounded part of what is due. */
 int mvcc_expire_leases(struct mvcc *m);
 int mvcc_expire_uploads(struct mvcc *m);
@@ -325,6 +328,7 @@ mvcc_handler mvcc_op_requests, mvcc_op_upload, mvcc_op_commit, mvcc_op_page, mvc
 	     mvcc_op_events, mvcc_op_compact, mvcc_op_grant, mvcc_op_renew, mvcc_op_revoke,
 	     mvcc_op_lease, mvcc_op_leases, mvcc_op_status;
 
+int mvcc_execute(const struct pbft_service_ops *s, struct pbft_op *op);
 /* Execute an operation of the plain key-value store (kv.c). Return 0 or -errno. */
 int mvcc_kv_execute(struct pbft_op *op);
 /* The callbacks needs_ticks() and tick() of struct pbft_service_ops (clock.c). */
