@@ -242,6 +242,7 @@ static int plan_req(struct pbft_store *st, const struct pbft_log_head *head,
 	if (r->verdict != PBFT_SESSION_EXECUTE)
 		return 0;
 	r->new_session = known && s.session != old.session;
+	r->op.role = pbft_members_role(&st->members, req->client);
 	err = handler_of(st, head, req, r);
 	if (err < 0)
 		return err;
@@ -342,6 +343,8 @@ static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head
 	const struct pbft_service_ops *s = pbft_service_of(st);
 	struct pbft_execution x = { .st = st, .head = head };
 	struct pbft_cost_meter meter = { .st = st, .since = now_ns(), .used = st->used };
+	/* The plan points to these roles. A change of the rules applies from the next batch. */
+	struct pbft_rules *rules = pbft_rules_get(st->members.rules);
 	struct plan plan;
 	int err = plan_alloc(st, &plan, reqs, count);
 	u32 i;
@@ -366,6 +369,7 @@ static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head
 		find_failing_op(&x, reqs, count, &plan, i - 1, res);
 	free(plan.packed);
 	free(plan.due);
+	pbft_rules_put(rules);
 	return err ?: pbft_results_end_batch(st);
 }
 
@@ -493,6 +497,7 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 	if (!(follows || pbft_service_of(st)->reads) ||
 	    !pbft_epoch_reads(pbft_store_epoch_end(st), st->head.seq) || !may_read(st, read))
 		return 0;
+	op.role = pbft_members_role(&st->members, read->client);
 	if (packed)
 		err = pbft_packed_read(st, &op, res->bytes.data + res->bytes.len);
 	else
@@ -503,6 +508,9 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 		return err;
 	results_add(res, op.status, op.result.len);
 	*since = op.immutable ? 0 : op.since;
+	/* Even a refusal or an immutable result depends on the rules. */
+	if (op.role)
+		*since = max(*since, st->apply->recent->all_changed_at);
 	/*
 	 * Do not cache long polls, because the module's read cache would answer them at once and
 	 * their clients would spin. A read of the records that the service publishes (@follows) is

@@ -98,7 +98,7 @@ int pbft_execute_planned(struct pbft_execution *x, const struct pbft_planned *p,
 	int err = 0;
 
 	*op = (struct pbft_op){
-		.data = req->op, .len = req->op_len, .client = req->client,
+		.data = req->op, .len = req->op_len, .client = req->client, .role = p->role,
 		.open_key = p->open_key, .time = x->head->time, .number = p->number,
 	};
 	x->number = p->number;

@@ -25,6 +25,7 @@ enum pbft_handler {
 struct pbft_planned {
 	struct pbft_store_req req;
 	const u8 *open_key;	/* the public key of an unregistered client; else NULL */
+	const struct pbft_role *role;
 	enum pbft_handler handler;
 	u32 number;		/* position among the batch's operations, counted from 1 */
 };
@@ -64,6 +65,8 @@ int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number);
 int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head);
 int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len);
 int pbft_store_members_execute(struct pbft_op *op);
+/* Write st->members to the state, if it has changed. */
+int pbft_store_members_save(struct pbft_store *st);
 
 /*
  * Execute a read-only request (batch.c). Return 1 with the result in @res, 0 if the request

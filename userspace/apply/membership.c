@@ -76,7 +76,7 @@ int pbft_store_members(struct pbft_store *st)
 		       load(st);
 }
 
-static int save(struct pbft_store *st)
+int pbft_store_members_save(struct pbft_store *st)
 {
 	struct pbft_session s = { .session = 1, .next = 1 };
 	struct pbft_members *m = &st->members;
@@ -123,7 +123,8 @@ u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head)
 {
 	return pbft_store_members(st) ?:
-	       pbft_members_batch(&st->members, head) == -ENOMEM ? no_memory(st) : save(st);
+	       pbft_members_batch(&st->members, head) == -ENOMEM ? no_memory(st) :
+	       pbft_store_members_save(st);
 }
 
 /*
@@ -180,7 +181,7 @@ int pbft_store_members_execute(struct pbft_op *op)
 {
 	struct pbft_store *st = op->st;
 	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = op->time };
-	int len = check_version(op);
+	int len = pbft_store_enabled_version(st, NULL, &st->members.version) ?: check_version(op);
 
 	if (len)
 		return min(len, 0);
@@ -189,5 +190,5 @@ int pbft_store_members_execute(struct pbft_op *op)
 	if (len < 0)
 		return no_memory(st);
 	op->result.len = len;
-	return save(st);
+	return pbft_store_members_save(st);
 }

@@ -112,7 +112,7 @@ int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out)
 	for (u32 i = 0; i < p->count; i++, o = pbft_packed_next(o)) {
 		struct pbft_op op = {
 			.data = o->op, .len = pbft_packed_op_len(o), .client = whole->client,
-			.read = true,
+			.role = whole->role, .read = true,
 		};
 		const int err = full ? 0 : pbft_execute(st, &op, PBFT_HANDLER_SERVICE,
 							out + PBFT_OP_MAX);

@@ -32,20 +32,24 @@ u16 pbft_key_tag(const u8 *key, u32 len)
 	return (h ^ h >> 16) % ANY;
 }
 
+static void mark_all_written(struct pbft_recent *r, u64 seq)
+{
+	r->all_changed = true;
+	r->all_changed_at = seq;
+	r->has_stamp = false;
+	for (u32 i = 0; i <= ANY; i++)
+		r->changed[i] = seq;
+}
+
 /* Treat every key as changed in the last batch, because the state is new or was replaced. */
 static void begin(struct pbft_store *st)
 {
 	struct pbft_recent *r = st->apply->recent;
-	const u64 seq = st->head.seq;
-	u32 i;
 
-	r->seq = seq;
+	r->seq = st->head.seq;
 	r->installs = st->installs;
-	r->all_changed = true;
 	r->of_writes.len = 0;
-	r->has_stamp = false;
-	for (i = 0; i <= ANY; i++)
-		r->changed[i] = seq;
+	mark_all_written(r, r->seq);
 }
 
 int pbft_recent_start(struct pbft_store *st)
@@ -90,7 +94,7 @@ void pbft_recent_all_changed(struct pbft_store *st)
 {
 	if (!st->apply->recent)
 		return;
-	st->apply->recent->all_changed = true;
+	mark_all_written(st->apply->recent, st->head.seq + 1);
 	st->apply->recent->offers_void = true;
 }
 

@@ -24,6 +24,7 @@ struct pbft_recent {
 	u64 seq;		/* @changed is up to date as of this batch */
 	u64 installs;		/* st->installs then, because a fetched state may have the same @seq */
 	u64 changed[PBFT_RECENT_ANY + 1];
+	u64 all_changed_at;	/* the last batch that may have changed any result */
 	struct pbft_tags read_tags;	/* invalidation tags that the last read depends on */
 	u16 read_tag_buf[PBFT_TOPICS_MAX];
 
@@ -65,8 +66,8 @@ int pbft_recent_start(struct pbft_store *st);
 void pbft_recent_uncached(struct pbft_store *st);
 /*
  * These three functions track changes, so that cached results of reads can be invalidated.
- * Call the first when the current batch changes @key, the second when the batch makes all cached
- * results stale, and the third when the batch has been executed.
+ * Call the first when the current batch changes @key, the second when the batch may change any
+ * result, and the third when the batch has been executed.
  */
 void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
 void pbft_recent_all_changed(struct pbft_store *st);

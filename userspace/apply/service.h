@@ -22,6 +22,7 @@ struct pbft_op {
 	u32 len, client;
 	/* The 32-byte public key of an unregistered client, whose @client is 0; otherwise NULL. */
 	const u8 *open_key;
+	const struct pbft_role *role;	/* what the client may access; NULL: everything */
 	u32 number;		/* position in its batch, counted from 1; 0: a read */
 	u64 time;		/* ns since 1970, the same on all replicas */
 	bool read;		/* a read-only request, which must not change anything */

@@ -108,10 +108,26 @@ static inline bool pbft_is_busy_text(const void *result, size_t len)
 	return len == strlen(PBFT_BUSY_TEXT) && !memcmp(result, PBFT_BUSY_TEXT, len);
 }
 
+/*
+ * The beginning of the result with which replicas refuse an operation that the client's role does
+ * not allow, in any service. The rest names the role and the missing permission.
+ */
+#define PBFT_DENIED_TEXT	"permission denied: "
+
+static inline bool pbft_is_denied_text(const void *result, size_t len)
+{
+	return len > strlen(PBFT_DENIED_TEXT) &&
+	       !memcmp(result, PBFT_DENIED_TEXT, strlen(PBFT_DENIED_TEXT));
+}
+
 /* What replicas store in place of a result that they have dropped. libpbft reports -ENODATA. */
 #define PBFT_DROPPED_TEXT	"ERR this was executed, but its result is no longer stored"
 
-/* Return the reason for a result whose code is PBFT_KV_INVALID, as an error message. */
+/*
+ * Return the reason for a refusal, such as a result with the code PBFT_KV_INVALID, as an error
+ * message. The message is a constant, except for PBFT_DENIED_TEXT, where it is valid until this
+ * thread's next call.
+ */
 const char *pbft_kv_refusal(const void *result, uint32_t len);
 
 /* A cursor that decodes a result field by field. It returns pointers into the result. */

@@ -9,6 +9,7 @@ struct encoding {
 	__le64 field[N_FIELDS];
 	/*
 	 * The cluster files of this epoch and the next, each with a NUL. The second may be empty.
+	 * If there are rules of access control, their text and a NUL follow.
 	 */
 	char files[];
 } __packed;
@@ -39,7 +40,9 @@ static void set_encoding(struct pbft_members *m, void *bytes, u32 len)
 int pbft_members_encode(struct pbft_members *m)
 {
 	char *now = pbft_cluster_text(m->now), *next = m->next ? pbft_cluster_text(m->next) : strdup("");
-	const u32 len = now && next ? sizeof(struct encoding) + strlen(now) + strlen(next) + 2 : 0;
+	const u32 rules = m->rules ? strlen(m->rules->text) + 1 : 0;
+	const u32 len =
+		now && next ? sizeof(struct encoding) + strlen(now) + strlen(next) + 2 + rules : 0;
 	struct encoding *e = len ? malloc(len) : NULL;
 	u64 field[N_FIELDS];
 	int rc = -ENOMEM;
@@ -48,7 +51,7 @@ int pbft_members_encode(struct pbft_members *m)
 		memcpy(field, &m->is, sizeof(field));
 		for (u32 i = 0; i < N_FIELDS; i++)
 			e->field[i] = cpu_to_le64(field[i]);
-		stpcpy(stpcpy(e->files, now) + 1, next);
+		memcpy(stpcpy(stpcpy(e->files, now) + 1, next) + 1, pbft_rules_text(m->rules), rules);
 		memcpy(e->digest, digest_of(e, len).b, sizeof(e->digest));
 		rc = pbft_members_decode(m, e, len);
 	}
@@ -74,7 +77,8 @@ static bool is_consistent(const struct pbft_members *m)
 
 static int parse(struct pbft_members *m, const struct encoding *e, u32 len)
 {
-	const char *end = (const char *)e + len, *next;
+	const char *end = (const char *)e + len, *next, *rules;
+	char why[PBFT_REFUSAL_MAX];
 	u64 field[N_FIELDS];
 	int rc;
 
@@ -89,12 +93,15 @@ static int parse(struct pbft_members *m, const struct encoding *e, u32 len)
 	rc = pbft_cluster_open_text(&m->now, "", e->files, NULL, 0);
 	if (!rc && *next)
 		rc = pbft_cluster_open_text(&m->next, "", next, NULL, 0);
+	rules = next + strlen(next) + 1;
+	if (!rc && rules != end)
+		rc = pbft_rules_parse(&m->rules, rules, why);
 	return rc == -ENOMEM ? rc : rc || !m->now->n_admins || !is_consistent(m) ? -EBADMSG : 0;
 }
 
 int pbft_members_decode(struct pbft_members *m, const void *bytes, u32 len)
 {
-	struct pbft_members new = { 0 };
+	struct pbft_members new = { .version = m->version };
 	void *copy = malloc(len + 1);
 	int rc = copy ? parse(&new, bytes, len) : -ENOMEM;
 
@@ -117,6 +124,7 @@ void pbft_members_free(struct pbft_members *m)
 {
 	pbft_cluster_close(m->now);
 	pbft_cluster_close(m->next);
+	pbft_rules_put(m->rules);
 	free(m->bytes);
 	memset(m, 0, sizeof(*m));
 }

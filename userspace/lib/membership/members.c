@@ -74,6 +74,13 @@ bool pbft_members_serves(const struct pbft_members *m, u32 client)
 	return !m->now || (node && !node->removed);
 }
 
+const struct pbft_role *pbft_members_role(const struct pbft_members *m, u32 client)
+{
+	const struct pbft_node *node = m->rules ? pbft_cluster_key_owner(m->now, client) : NULL;
+
+	return node ? pbft_rules_role(m->rules, node->id) : NULL;
+}
+
 /* Record a pending membership change to the configuration @next, or clear it if @next is NULL. */
 static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time)
 {
@@ -240,8 +247,11 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 {
 	bool drops = false;
 
-	for (u32 i = 0; i < ch->n_steps; i++)
+	for (u32 i = 0; i < ch->n_steps; i++) {
 		drops |= ch->steps[i].kind == pbft_step_kind("drop");
+		if (m->version < PBFT_VERSION_ROLES && pbft_step_edits_rules(&ch->steps[i]))
+			return pbft_refusal(why, "roles need cluster version 3, which begins once every voter is up, runs this release and has state format 2: see pbftctl doctor");
+	}
 	if (ch->n_signed < m->now->approvals)
 		return pbft_refusal(why, "the change has %u of the %u signatures that it needs", ch->n_signed,
 				    m->now->approvals);
@@ -263,6 +273,7 @@ int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,
 			const struct pbft_log_head *head, char *why)
 {
 	struct pbft_cluster *now, *next;
+	struct pbft_rules *rules;
 	int rc = pbft_change_verify(ch, m->now, why) ?: may_begin(m, ch, why);
 
 	if (rc)
@@ -270,6 +281,14 @@ int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,
 	rc = pbft_change_apply(ch, m->now, head->seq, &now, &next, why);
 	if (rc)
 		return rc;
+	rc = pbft_rules_change(&rules, m->rules, ch, why);
+	if (rc) {
+		pbft_cluster_close(now);
+		pbft_cluster_close(next);
+		return rc;
+	}
+	pbft_rules_put(m->rules);
+	m->rules = rules;
 	pbft_cluster_close(m->now);
 	m->now = now;
 	set_next(m, next, head->time);

@@ -11,7 +11,7 @@
 
 #include "lib/util/clock.h"
 #include "lib/certificate/certificate.h"
-#include "change.h"
+#include "rules.h"
 
 /*
  * How long a member's vote stays valid. A vote says either that the member is ready for a
@@ -60,6 +60,9 @@ struct pbft_members_state {
  */
 struct pbft_members {
 	struct pbft_cluster *now, *next;
+	struct pbft_rules *rules;	/* of access control; the same for both epochs */
+	/* The enabled cluster version, or 0. It is not encoded: set it before an operation. */
+	u32 version;
 	struct pbft_members_state is;
 	/*
 	 * Revoked clients stay listed in @now for a while. This is the sequence number at which the
@@ -96,6 +99,8 @@ enum pbft_members_type {
 	PBFT_MEMBERS_READY,
 	PBFT_MEMBERS_MISSING,
 	PBFT_MEMBERS_SHOW,
+	/* The result is the enabled cluster version in one byte, or before version 3 a refusal. */
+	PBFT_MEMBERS_VERSION,
 };
 
 struct pbft_members_ready {
@@ -150,6 +155,8 @@ u64 pbft_members_awaited(const struct pbft_members *m);
 u64 pbft_members_reported(const struct pbft_members *m, u64 time);
 u64 pbft_members_missed(const struct pbft_members *m, u64 time);
 bool pbft_members_serves(const struct pbft_members *m, u32 client);
+/* Return the role of @client, which may be a sub-client, or NULL if it has none. */
+const struct pbft_role *pbft_members_role(const struct pbft_members *m, u32 client);
 
 /* ---- encode.c: these return 0, -ENOMEM or -EBADMSG ---------------------------------- */
 

@@ -110,6 +110,10 @@ static int dispatch(struct pbft_members *m, u32 client, const struct pbft_log_he
 		return pbft_members_missing(m, client, body, head);
 	if (type == PBFT_MEMBERS_SHOW && len == sizeof(struct pbft_members_show))
 		return show(m, body, out);
+	if (type == PBFT_MEMBERS_VERSION && m->version) {
+		*(u8 *)out = m->version;
+		return 1;
+	}
 	return type == PBFT_MEMBERS_PAD ? 0 : -EINVAL;
 }
 

@@ -9,8 +9,8 @@
 #include <pbft/key.h>
 
 #include "core/base/epoch.h"
-#include "change.h"
 #include "lib/config/setting.h"
+#include "rules.h"
 
 /*
  * An epoch must end at a sequence number that is a multiple of both the old and the new checkpoint
@@ -150,6 +150,18 @@ static struct pbft_node *find(struct pbft_node *nodes, u32 count, u32 id)
 	return NULL;
 }
 
+static int served_client(struct draft *d, const char *word, struct pbft_node **node)
+{
+	u32 id;
+
+	if (number(d, word, &id))
+		return -EINVAL;
+	*node = find(d->c->clients, d->c->n_clients, id);
+	if (!*node || (*node)->removed || (*node)->relay || id >= PBFT_MEMBER_IDS)
+		return pbft_refusal(d->why, "there is no client %u", id);
+	return 0;
+}
+
 /* ---- steps that take effect at once --------------------------------------------------- */
 
 static int step_client(struct draft *d, const char *const *arg)
@@ -178,13 +190,9 @@ static int step_client(struct draft *d, const char *const *arg)
 static int step_revoke(struct draft *d, const char *const *arg)
 {
 	struct pbft_node *node;
-	u32 id;
 
-	if (number(d, arg[0], &id))
+	if (served_client(d, arg[0], &node))
 		return -EINVAL;
-	node = find(d->c->clients, d->c->n_clients, id);
-	if (!node || node->removed || node->relay || id >= PBFT_MEMBER_IDS)
-		return pbft_refusal(d->why, "there is no client %u", id);
 	node->removed = d->seq;
 	return 0;
 }
@@ -197,14 +205,8 @@ static int step_rotate(struct draft *d, const char *const *arg)
 {
 	struct pbft_node *node;
 	u8 public_key[32];
-	u32 id;
 
-	if (number(d, arg[0], &id))
-		return -EINVAL;
-	node = find(d->c->clients, d->c->n_clients, id);
-	if (!node || node->removed || node->relay || id >= PBFT_MEMBER_IDS)
-		return pbft_refusal(d->why, "there is no client %u", id);
-	if (new_public_key(d, arg[1], public_key))
+	if (served_client(d, arg[0], &node) || new_public_key(d, arg[1], public_key))
 		return -EINVAL;
 	memcpy(node->public_key, public_key, sizeof(public_key));
 	return 0;
@@ -277,6 +279,37 @@ static int step_dismiss(struct draft *d, const char *const *arg)
 		return pbft_refusal(d->why, "admin %u is the last one, and cannot be dismissed", id);
 	*node = d->c->admins[--d->c->n_admins];
 	return 0;
+}
+
+/* ---- steps of access control, which are checked here and applied by rules_edit.c ------ */
+
+static int role_and_prefix(struct draft *d, const char *role, const char *word)
+{
+	u8 bytes[PBFT_ROLE_PREFIX_MAX];
+	struct pbft_prefix prefix;
+
+	return pbft_role_name_check(role, d->why) ?: pbft_prefix_parse(&prefix, bytes, word, d->why);
+}
+
+static int step_allow(struct draft *d, const char *const *arg)
+{
+	enum pbft_access access;
+
+	return pbft_access_parse(&access, arg[1], d->why) ?: role_and_prefix(d, arg[0], arg[2]);
+}
+
+static int step_disallow(struct draft *d, const char *const *arg)
+{
+	return role_and_prefix(d, arg[0], arg[1]);
+}
+
+static int step_assign(struct draft *d, const char *const *arg)
+{
+	struct pbft_node *node;
+
+	if (served_client(d, arg[0], &node))
+		return -EINVAL;
+	return strcmp(arg[1], PBFT_NO_ROLE) ? pbft_role_name_check(arg[1], d->why) : 0;
 }
 
 /* ---- steps that need a new epoch ------------------------------------------------------ */
@@ -376,6 +409,11 @@ static const struct rule {
 	{ { "revoke", 1, "ID", "client $1 is revoked" }, step_revoke, false },
 	{ { "rotate", 2, "ID PUBLICKEY", "client $1 has the key $2 instead of its present one" },
 	  step_rotate, false },
+	{ { "allow", 3, "ROLE read|write PREFIX", "the role $1 may $2 the keys with the prefix $3" },
+	  step_allow, false },
+	{ { "disallow", 2, "ROLE PREFIX", "the role $1 loses its rule for the prefix $2" },
+	  step_disallow, false },
+	{ { "assign", 2, "CLIENT ROLE|all", "client $1 has the role $2" }, step_assign, false },
 	{ { "standby", 3, "ENDPOINT PUBLICKEY SIGNKEY", "the machine at $1 with the keys $2 and $3 becomes a standby" },
 	  step_standby, false },
 	{ { "forget", 1, "STANDBY", "replica $1 is no longer a member" }, step_forget, false },

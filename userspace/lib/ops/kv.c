@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 #include "kv.h"
+#include "lib/util/escape.h"
 
 _Static_assert(PBFT_KV_VALUE_MAX == PBFT_OP_MAX - 1024 && PBFT_KV_ECHO_MAX == PBFT_OP_MAX - 16,
 	       "an operation has room for a value, a key and lengths");
@@ -275,8 +276,11 @@ int pbft_kv_parse(struct pbft_kv_parsed *p, const void *op, u32 len)
 
 const char *pbft_kv_refusal(const void *result, u32 len)
 {
+	static __thread char denied[264];
 	const u8 *b = result;
 
+	if (b && pbft_is_denied_text(b, len))
+		return pbft_escape(denied, sizeof(denied), b, len);
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_FULL)
 		return "the key-value store is full: there is no room for this value; delete keys, with the service mvcc also compact the history (pbft-kv compact), or raise --map-size of pbftd";
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_TYPE)
