@@ -510,6 +510,7 @@ static bool is_daemons_file(const char *name)
 	static const char *const names[] = {
 		".", "..", "lock.mdb", PBFT_MEMBERS_DIR, PBFT_STORE_LOCK, PBFT_CHECKPOINTS_FILE,
 		PBFT_CONTROL_FILE, PBFT_LAST_ERROR_FILE, PBFT_ACTIVITY_FILE, PBFT_LEASE_CLOCK_FILE,
+		PBFT_RETENTION_FILE,
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)

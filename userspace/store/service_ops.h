@@ -9,6 +9,7 @@
 /* Maximum number of bytes that one operation may write, including the entries that it replaces. */
 #define PBFT_OP_WRITES_MAX	(1u << 20)
 
+struct pbft_ballot;
 struct pbft_op;
 
 /*
@@ -25,6 +26,12 @@ struct pbft_tick {
 	const struct pbft_voters *voters;
 	u32 epoch, voter;
 	u64 time;
+};
+
+struct pbft_history {
+	u64 oldest, newest;	/* the revisions that can be read */
+	u64 voted;		/* the voter's last vote for compaction in this epoch, or 0 */
+	bool nearly_full;
 };
 
 struct pbft_service_ops {
@@ -80,6 +87,12 @@ struct pbft_service_ops {
 	 */
 	int (*needs_ticks)(struct pbft_store *st);
 	int (*tick)(struct pbft_op *op, const struct pbft_tick *tick);
+	/*
+	 * Optional, for a service that keeps old revisions. retain() executes a vote to discard
+	 * those before b->value.
+	 */
+	int (*history)(struct pbft_store *st, u32 epoch, u32 voter, struct pbft_history *h);
+	int (*retain)(struct pbft_op *op, const struct pbft_ballot *b);
 };
 
 static inline const char *pbft_store_service_name(const struct pbft_store *st)

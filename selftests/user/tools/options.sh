@@ -37,7 +37,7 @@ kind "a large size" "64M 1.5G 0x4000000" "1K 64MB" "pbftd --map-size" "pbftd --j
 	"pbftctl up --journal-size" "pbft-service-check --service-memory"
 kind "a time" "1.5 1500ms 5m 5min 1h" "-1 5x 1e10" "pbft-kv -t" "pbft-kv --ttl" "pbft-bench -s" \
 	"pbft-redis -t" "pbft-etcd --auto-compaction-retention" "pbftd --service-time" \
-	"pbftctl wait --timeout" "pbftctl top --interval" "pbftctl doctor --time"
+	"pbftctl wait --timeout" "pbftctl top --interval" "pbftctl doctor --time" "pbftd --retain"
 kind "an address" "7000 localhost:7000 0.0.0.0:7000 [::1]:7000" "0 65536 name:1 224.0.0.1:1" \
 	"pbftd --listen" "pbftd --metrics" "pbftctl setconf --listen" "pbftctl join --listen"
 
@@ -58,12 +58,13 @@ while read -r program options; do
 done <<END
 pbftd --ba --bu=1 --ch --cl=x --co=x --dump-h --dump-r --e --f --gener=1 --genes --i=x --js --k=x
 pbftd --la --li=1 --ma=1G --me=1 --mi --ne=x --no-c --no-o --no-r --nu=1 --p=x --r=x --sel=1
-pbftd --sk=1.1 --sp=1 --st=x --sy=always --t --u --v --ve --ver
+pbftd --re=x --sk=1.1 --sp=1 --st=x --sy=always --t --u --v --ve --ver
 pbft-kv --a=x --b --c=x --f=x --i=100 --j --k=x --l --n --o --p --q --r=1 --t=0 --w=1
 pbft-bench --cli=100 --clu=x --d=1 --hi=x --i=1 --j=x --l --n --on --op=1 --ra=1 --re=1 --sec=1
 pbft-bench --seq --t=1 --va=1 --wa=1 --wo=put
 pbft-redis --c=x --i=100 --j --k=x --l=1 --s=x --t=1
 pbft-etcd --ad=a://b --au=1 --c=x --i=100 --j --k=x --l=1 --s=x --ti=1 --tls-ce=x --tls-k=x --w=1
+pbft-etcd --tls-cl=x --tls-client=x --tls-client-=x
 pbftctl wait --a --j --p --rec --rel --se=1 --st=1 --sy --t=1 --vi=1 --vo
 pbftctl genconf --c=100 --f --i=1 --k=x --o=x --r=x --s=x --w=1
 END

@@ -10,8 +10,9 @@
 has_version() { logs "$1" 'the cluster version is now 3'; }
 head_has() { pbftd --dump-head --db "$1" --service mvcc | grep -qx "$2"; }
 
-# run_with PROGRAMS I: start machine I with the daemon in this directory
-run_with() { sed -i "s|^[^ ]*pbftd|$1/pbftd|" "command.$2" && run "$2"; }
+# run_with PROGRAMS I: start machine I with the daemon in this directory. An upgraded cluster
+# has no --retain.
+run_with() { sed -i "s|^[^ ]*pbftd|$1/pbftd|; s/ --retain[ =][^ ]*//" "command.$2" && run "$2"; }
 
 # restores FORMAT: restore the snapshot for a cluster of this state format
 restores()

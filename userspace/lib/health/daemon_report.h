@@ -40,6 +40,8 @@
 #define PBFT_DF_FORMAT_2	(1u << 17)
 /* The cluster version keeps machines of release 0.1.0 from becoming voters. */
 #define PBFT_DF_VERSION_3	(1u << 18)
+/* The service keeps a history, and the daemon was started without --retain. */
+#define PBFT_DF_NO_RETAIN	(1u << 19)
 
 /* This file in the database directory holds the error with which the daemon last exited. */
 #define PBFT_LAST_ERROR_FILE	"last-error"

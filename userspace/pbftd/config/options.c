@@ -52,6 +52,8 @@ static const char usage_text[] =
 "      --sync always       flush the database before returning results\n"
 "      --map-size SIZE     maximum total size of keys and values, counting 8 more\n"
 "                          bytes for each key; default 16G\n"
+"      --retain TIME       with mvcc: vote to discard history older than TIME, in hours\n"
+"                          if it has no unit; default 0, which keeps all history\n"
 "      --check             verify the whole database at startup\n"
 "      --migrate           vote for state format 2; the cluster switches once a quorum\n"
 "                          has voted for it, and can then no longer run earlier\n"
@@ -183,8 +185,8 @@ static const char *conflict(const struct options *o, bool journal_option)
 
 /*
  * Warn of options that have no effect. They are not errors, because earlier releases accept them.
- * The tag 'D' marks the options of a dump, 'N' those of the null service, and 'S' those of a
- * service in its own process.
+ * The tag 'D' marks the options of a dump, 'N' those of the null service, 'M' those of mvcc, and
+ * 'S' those of a service in its own process.
  */
 static void warn_without_effect(const struct options *o, const struct command_line *cl)
 {
@@ -198,6 +200,10 @@ static void warn_without_effect(const struct options *o, const struct command_li
 			why = "without --service null";
 		else if (tag != 'D' && (o->dump_head || o->dump_records))
 			why = "on a dump";
+		else if (tag == 'M' && !(o->store.service && o->store.service->retain))
+			why = "without --service mvcc";
+		else if (tag == 'M' && !o->user.key_path)
+			why = "without -c and -k, which the daemon needs to vote";
 		if (why && cl->given & BIT_ULL(i))
 			report_error("warning: --%s has no effect %s", cl->opts[i].name, why);
 	}
@@ -230,13 +236,15 @@ void pbft_options_parse(struct options *o, int argc, char **argv)
 		{ "lax-key", .flag = &u->lax_key },
 		{ "sync", .parse = parse_sync, .to = &o->store },
 		{ "map-size", .number = &o->store.map_size, .range = SIZE(1 << 20, 1ull << 46), .tag = 'D' },
+		{ "retain", .number = &o->retain, .range = TIME_IN(3600 * NSEC_PER_SEC, 0, TIME_LIMIT),
+		  .given = &o->retain_given, .tag = 'M' },
 		{ "check", .flag = &o->store.check, .tag = 'D' },
 		{ "migrate", .flag = &o->store.migrate },
 		{ "tentative", .flag = &o->tentative },
 		{ "service", .parse = parse_service, .to = o, .tag = 'D' },
 		{ "next-service", .value = &o->next_exec.service },
 		PBFT_SERVICE_OPTIONS(&o->exec),
-		{ "record", .value = &o->exec.record },
+		{ "record", .value = &o->exec.record, .claims = 2 },
 		{ "skip", .parse = parse_skip, .to = o },
 		{ "null-reply", .number32 = &o->null_reply, .range = SIZE(0, PBFT_OP_MAX), .tag = 'N' },
 		{ "pidfile", .value = &o->pidfile },

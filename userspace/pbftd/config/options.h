@@ -26,6 +26,8 @@ struct options {
 	bool backup;		/* --dump-records writes the backup format */
 	bool exit_final;
 	bool foreground;	/* accepted, but has no effect */
+	bool retain_given;
+	u64 retain;		/* how long the history is kept, in ns; 0: forever */
 	u32 null_reply;
 	struct pbft_skip {
 		u64 seq;

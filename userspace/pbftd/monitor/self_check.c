@@ -318,6 +318,8 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 		r->flags |= cpu_to_le32(file->state_format == 2 ? PBFT_DF_FORMAT_2 : PBFT_DF_FORMAT_1);
 	if (c->store && !pbft_store_cluster_version(c->store, &version) && version.active >= 3)
 		r->flags |= cpu_to_le32(PBFT_DF_VERSION_3);
+	if (c->store && pbft_service_of(c->store)->retain && !c->o->retain_given)
+		r->flags |= cpu_to_le32(PBFT_DF_NO_RETAIN);
 	if (c->store)
 		put_store(r, c->store);
 	else

@@ -7,7 +7,8 @@
 	VOTE(service_version), \
 	VOTE(store_limit), \
 	VOTE(cluster_version), \
-	VOTE(lease_clock)
+	VOTE(lease_clock), \
+	VOTE(retention)
 
 #define KIND(name)	pbft_##name##_vote
 #define ROW(name)	&KIND(name)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The callbacks through which the daemon runs the service mvcc. */
-#include "mvcc.h"
+#include "retain.h"
 
 const struct pbft_service_ops pbft_service_mvcc = {
 	.name = "mvcc",
@@ -10,4 +10,6 @@ const struct pbft_service_ops pbft_service_mvcc = {
 	.execute = mvcc_execute,
 	.needs_ticks = mvcc_needs_ticks,
 	.tick = mvcc_tick,
+	.history = mvcc_history,
+	.retain = mvcc_retain,
 };

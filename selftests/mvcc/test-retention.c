@@ -1,0 +1,288 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Automatic compaction: the votes of four daemons and their count, in virtual time. */
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "../unit/kvstore.h"
+#include "../unit/tap.h"
+#include "direct.h"
+#include "pbftd/config/options.h"
+#include "pbftd/votes/vote.h"
+#include "store/format.h"
+#include "store/offline.h"
+
+#define VOTERS	4
+#define HOUR	3600
+
+static struct voter {
+	struct options options;
+	struct daemon daemon;
+	struct pbft_task task;
+	struct pbft_backend backend;
+	struct pbft_proposal proposal;
+	char dir[256];
+} voters[VOTERS];
+
+static const struct pbft_vote_kind *kind;
+static u32 votes;
+
+static void start(u32 id, u64 seconds)
+{
+	struct voter *v = &voters[id];
+
+	v->options.retain = seconds * NSEC_PER_SEC;
+	v->daemon.o = &v->options;
+	v->task.d = &v->daemon;
+	v->backend = (struct pbft_backend){ .self = id, .epoch = direct.st->opts.epoch };
+	v->proposal = (struct pbft_proposal){
+		.task = &v->task, .st = direct.st, .backend = &v->backend, .began = fake_now,
+		.state = calloc(1, kind->size),
+	};
+	direct.st->opts.dir = v->dir;
+	kind->begin(&v->proposal);
+}
+
+static void stop(u32 id)
+{
+	kind->end(&voters[id].proposal);
+	free(voters[id].proposal.state);
+}
+
+static void restart(u64 seconds)
+{
+	for (u32 id = 0; id < VOTERS; id++) {
+		stop(id);
+		start(id, seconds);
+	}
+}
+
+/* The first @count voters keep an hour, and the others everything. */
+static void begin(u64 limit, u32 version, u32 count)
+{
+	static u32 dirs;
+
+	direct_open(limit);
+	PUT("first", "1");
+	if (version)
+		pbft_store_enable_version(direct.st, version);
+	for (u32 id = 0; id < VOTERS; id++) {
+		snprintf(voters[id].dir, sizeof(voters[id].dir), "%s%u", test_path("voter"), dirs++);
+		mkdir(voters[id].dir, 0700);
+		start(id, id < count ? HOUR : 0);
+	}
+	votes = 0;
+}
+
+static void end(void)
+{
+	for (u32 id = 0; id < VOTERS; id++)
+		stop(id);
+	direct_close();
+}
+
+static void vote_as(u32 client, u64 revision)
+{
+	const struct pbft_voter_op op = { .magic = "\0pbftcp\1", .value = cpu_to_le64(revision) };
+
+	direct_execute(client, &op, sizeof(op));
+}
+
+static void vote(u32 id, u64 revision)
+{
+	vote_as(pbft_limit_id(direct.st->opts.epoch, id), revision);
+}
+
+static void idle(u32 seconds)
+{
+	while (seconds--) {
+		direct_run(NSEC_PER_SEC);
+		for (u32 id = 0; id < VOTERS; id++) {
+			struct pbft_proposal *p = &voters[id].proposal;
+
+			if (!(kind->propose(p, fake_now) & PBFT_VOTE_DUE))
+				continue;
+			votes++;
+			vote(id, p->value);
+			kind->answered(p, NULL);
+		}
+	}
+}
+
+/* Write one revision in each second, so that revisions measure time. */
+static void write_for(u32 seconds)
+{
+	while (seconds--) {
+		PUT("key", "value");
+		idle(1);
+	}
+}
+
+static struct pbft_history history(void)
+{
+	struct pbft_history h = { 0 };
+
+	pbft_service_mvcc.history(direct.st, 0, 0, &h);
+	return h;
+}
+
+static u64 kept(void)
+{
+	return history().newest - history().oldest;
+}
+
+static void keeps_an_hour(void)
+{
+	u64 least = U64_MAX, most = 0, seq;
+
+	begin(64 << 20, 3, 3);
+	write_for(HOUR - 2);
+	ok(!votes, "nobody votes in the first hour");
+	for (u32 i = 0; i < HOUR / 2; i++) {
+		write_for(1);
+		vote(3, history().newest);
+		least = min(least, kept());
+		most = max(most, kept());
+	}
+	ok(least >= HOUR - 1, "a Byzantine voter does not shorten the hour");
+	ok(most <= HOUR + HOUR / 30, "the history is at most two minutes longer");
+	ok(GET("key", .revision = 5) == PBFT_MVCC_COMPACTED, "an older revision is refused");
+	idle(HOUR + 300);
+	ok(!kept() && direct_records(MVCC_EVENT) == 3, "after an idle hour, the history is purged");
+	seq = direct.st->head.seq;
+	restart(HOUR);
+	idle(2 * HOUR);
+	ok(direct.st->head.seq == seq, "then the cluster stays idle, even after restarts");
+	end();
+}
+
+static void too_few(void)
+{
+	begin(64 << 20, 3, 1);
+	idle(2 * HOUR);
+	ok(history().oldest == 1, "one daemon with --retain discards nothing");
+	ok(votes == 1, "it does not repeat its vote");
+	direct.st->opts.epoch++;
+	stop(0);
+	start(0, HOUR);
+	idle(2);
+	ok(votes == 2, "it votes again in a new epoch");
+	direct.st->opts.epoch++;
+	vote(1, 2);
+	ok(history().oldest == 1, "a vote of an earlier epoch does not count");
+	end();
+
+	begin(64 << 20, 0, VOTERS);
+	idle(2 * HOUR);
+	ok(!votes, "no daemon votes before cluster version 3");
+	vote(0, 2);
+	vote(1, 2);
+	ok(history().oldest == 1 && !direct_records(MVCC_RETENTION), "nor is a vote counted");
+	end();
+}
+
+static void wrong_votes(void)
+{
+	begin(64 << 20, 3, 0);
+	vote(0, 10);
+	vote(1, U64_MAX);
+	write_for(20);
+	vote(2, 3);
+	ok(history().oldest == 1, "votes for future revisions never count");
+	vote_as(101, 3);
+	ok(history().oldest == 1, "a client cannot vote");
+	CALL(PBFT_MVCC_COMPACT, .revision = 15);
+	vote(3, 3);
+	ok(history().oldest == 15, "votes do not undo a compaction");
+	end();
+}
+
+static void damage_files(void)
+{
+	char path[300];
+
+	for (u32 id = 0; id < VOTERS; id++) {
+		FILE *f;
+
+		snprintf(path, sizeof(path), "%.255s/" PBFT_RETENTION_FILE, voters[id].dir);
+		f = fopen(path, "r+");
+		/* This is a high byte of the newest sample's age. */
+		if (!f || fseek(f, 14, SEEK_SET) || fputc(1, f) == EOF || fclose(f))
+			abort();
+	}
+}
+
+static void restarts(void)
+{
+	begin(64 << 20, 3, VOTERS);
+	for (u32 i = 0; i < 7; i++) {
+		write_for(500);
+		fake_now += 24ull * HOUR * NSEC_PER_SEC;
+		restart(HOUR);
+	}
+	ok(!votes, "the time of an outage does not count");
+	write_for(500);
+	ok(kept() <= HOUR + HOUR / 30, "daemons that restart often still compact");
+	damage_files();
+	restart(HOUR);
+	votes = 0;
+	idle(HOUR - 10);
+	ok(!votes, "damaged samples are ignored");
+	direct.st->opts.cluster++;
+	restart(HOUR);
+	idle(HOUR - 10);
+	ok(!votes, "so are those of another cluster");
+
+	/* The daemons keep their files, but the state falls back to revision 2. */
+	direct_close();
+	direct_open(64 << 20);
+	PUT("first", "1");
+	pbft_store_enable_version(direct.st, 3);
+	direct.st->opts.cluster++;
+	restart(HOUR);
+	idle(60);
+	ok(!votes, "so are those of revisions that were rolled back");
+	end();
+}
+
+static int put_large(u32 size)
+{
+	static const u8 zeros[PBFT_MVCC_VALUE_MAX];
+
+	return CALL(PBFT_MVCC_PUT, .key = TEXT("large"), .value = { zeros, size });
+}
+
+/* If @refusal_seen, the daemons know that a write was refused, as they do until they restart. */
+static void frees_itself(u64 limit, u32 size, bool refusal_seen)
+{
+	int err;
+
+	begin(limit, 3, VOTERS);
+	while (direct.st->used + size < limit && !put_large(20000))
+		;
+	err = put_large(size);
+	idle(30);
+	restart(HOUR);
+	for (u32 id = 0; id < VOTERS; id++)
+		voters[id].backend.store_full = refusal_seen;
+	idle(28);
+	ok(err == PBFT_MVCC_NO_SPACE && !votes, "a full store of %llu MiB keeps a minute",
+	   (unsigned long long)limit >> 20);
+	idle(30);
+	ok(!put_large(size), "then it has space for %u bytes again", size);
+	end();
+}
+
+int main(void)
+{
+	for (u32 i = 0; pbft_votes[i]; i++)
+		if (!memcmp(pbft_votes[i]->magic, "\0pbftcp\1", 8))
+			kind = pbft_votes[i];
+	keeps_an_hour();
+	too_few();
+	wrong_votes();
+	restarts();
+	frees_itself(32 << 20, 50000, false);
+	frees_itself(1 << 20, 200000, false);
+	frees_itself(1 << 20, 400000, true);
+	return done_testing();
+}

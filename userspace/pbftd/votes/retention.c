@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Implements --retain: samples the service's revision, and votes to compact the history to the
+ * sample of that age. The service counts the votes.
+ *
+ * A sample ages only while this daemon runs, so neither a wrong wall clock nor an outage shortens
+ * the history. A file carries the samples across restarts and epochs. It is never flushed and its
+ * errors are ignored, because without it the history is only kept for longer.
+ */
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/crypto/sign.h"
+#include "lib/log/log.h"
+#include "lib/util/clock.h"
+#include "pbftd/config/options.h"
+#include "store/format.h"
+#include "store/offline.h"
+#include "vote.h"
+
+#define PERIOD		(NSEC_PER_SEC / 2)	/* the least time between two samples or votes */
+#define RETAIN_IF_FULL	(60 * NSEC_PER_SEC)
+#define WARN_INTERVAL	(3600 * NSEC_PER_SEC)
+#define VOTE_TIMEOUTS	20	/* the timeout of a vote, in multiples of the setting Timeout */
+#define STEPS		32	/* the most samples that are taken within the retention time */
+#define SAMPLES		(STEPS + 2)
+
+struct sample {
+	u64 age;
+	u64 revision;		/* 0: unused */
+};
+
+/* The contents of the file. Both series begin with the newest sample. */
+struct samples {
+	u64 cluster;
+	struct sample normal[SAMPLES], if_full[SAMPLES];
+	struct pbft_digest digest;
+};
+
+struct retention {
+	u64 time;		/* the value of --retain; 0: this daemon does not vote */
+	struct samples samples;
+	int fd;
+	u64 sampled_at, warn_at;
+	bool due;
+};
+
+static int execute(struct pbft_op *op, const struct pbft_ballot *b)
+{
+	const struct pbft_service_ops *s = pbft_service_of(op->st);
+	u32 version;
+	const int err = pbft_store_enabled_version(op->st, NULL, &version);
+
+	if (err)
+		return err;
+	return s->retain && version >= 3 ? s->retain(op, b) : pbft_vote_refuse(op);
+}
+
+static struct pbft_digest digest_of(const struct samples *s)
+{
+	return pbft_hash_labelled("pbft retention 1", s, offsetof(struct samples, digest));
+}
+
+static bool load(struct samples *s, int fd)
+{
+	struct pbft_digest digest;
+
+	if (pread(fd, s, sizeof(*s), 0) != sizeof(*s))
+		return false;
+	digest = digest_of(s);
+	return pbft_digest_eq(&digest, &s->digest);
+}
+
+static bool save(struct samples *s, int fd)
+{
+	s->digest = digest_of(s);
+	return pwrite(fd, s, sizeof(*s), 0) == sizeof(*s);
+}
+
+static void begin(struct pbft_proposal *p)
+{
+	struct retention *r = p->state;
+	char path[PATH_MAX];
+
+	r->time = pbft_service_of(p->st)->retain ? p->task->d->o->retain : 0;
+	if (!r->time)
+		return;
+	p->timeout = VOTE_TIMEOUTS * p->backend->timeout;
+	r->sampled_at = p->began;
+	snprintf(path, sizeof(path), "%s/" PBFT_RETENTION_FILE, p->st->opts.dir);
+	r->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (!load(&r->samples, r->fd) || r->samples.cluster != p->st->opts.cluster)
+		r->samples = (struct samples){ .cluster = p->st->opts.cluster };
+}
+
+/*
+ * Age the series @s by @elapsed, and add the current @revision if a sample is due. Return the latest
+ * revision that is known to be at least @time old, or 0.
+ */
+static u64 advance(struct sample s[SAMPLES], u64 elapsed, u64 revision, u64 time)
+{
+	u64 found = 0;
+
+	for (u32 i = 0; i < SAMPLES; i++) {
+		s[i].age += elapsed;
+		/* A revision that was rolled back may be written again much later. */
+		if (s[i].revision > revision)
+			s[i].revision = 0;
+		if (s[i].age >= time)
+			found = max(found, s[i].revision);
+	}
+	if (!s->revision || (s->revision != revision && s->age >= time / STEPS)) {
+		if (s->revision)
+			memmove(s + 1, s, (SAMPLES - 1) * sizeof(*s));
+		*s = (struct sample){ .revision = revision };
+	}
+	return found;
+}
+
+static void choose(struct pbft_proposal *p, const struct pbft_history *h, u64 now)
+{
+	struct retention *r = p->state;
+	const u64 elapsed = now - r->sampled_at, settled = max(h->oldest, h->voted);
+	const u64 normal = advance(r->samples.normal, elapsed, h->newest, r->time);
+	const u64 if_full = advance(r->samples.if_full, elapsed, h->newest, RETAIN_IF_FULL);
+
+	if (h->newest > settled)
+		save(&r->samples, r->fd);
+	p->value = h->nearly_full || p->backend->store_full ? max(normal, if_full) : normal;
+	r->due = p->value > settled;
+	if (r->due && p->value > normal && now >= r->warn_at) {
+		pbft_log(LOG_WARNING, "the store is nearly full, so this daemon votes to keep only a minute of history; to keep as much as --retain says, delete keys or raise --map-size");
+		r->warn_at = now + WARN_INTERVAL;
+	}
+}
+
+static int propose(struct pbft_proposal *p, u64 now)
+{
+	struct retention *r = p->state;
+	struct pbft_history h;
+	u32 version;
+	int err;
+
+	if (r->time && now >= r->sampled_at + PERIOD) {
+		err = p->st->service->history(p->st, p->backend->epoch, p->backend->self, &h) ?:
+		      pbft_store_enabled_version(p->st, NULL, &version);
+		if (err)
+			return err;
+		if (version >= 3)
+			choose(p, &h, now);
+		r->sampled_at = now;
+	}
+	return r->due ? PBFT_VOTE_DUE | PBFT_VOTE_UNDERSTOOD : 0;
+}
+
+static void answered(struct pbft_proposal *p, const struct pbft_result *result)
+{
+	struct retention *r = p->state;
+
+	r->due = false;
+}
+
+static void end(struct pbft_proposal *p)
+{
+	struct retention *r = p->state;
+
+	if (r->time && r->fd >= 0)
+		close(r->fd);
+}
+
+const struct pbft_vote_kind pbft_retention_vote = {
+	.magic = "\0pbftcp\1", .execute = execute, .size = sizeof(struct retention),
+	.begin = begin, .propose = propose, .answered = answered, .end = end,
+};
