@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-progs += pipeline-model
+progs += pipeline-model execute-log
+execute-log-src = selftests/user/upgrade/execute-log.c selftests/members/fixture.c
 pipeline-model-src = selftests/user/clients/pipeline-model.c
 
 # Each preload/NAME.c becomes NAME.so, for LD_PRELOAD.

@@ -1,0 +1,33 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Until cluster version 3 is enabled, this tree and release a8125e34 compute the same results and
+# state digests from random logs. SEED=N repeats a run.
+# shellcheck source=selftests/user/lib.sh disable=SC2317
+. "${0%/*}/../lib.sh"
+
+here=$USER_TEST/selftests/user/upgrade
+seed=${SEED:-$(date +%s)}
+
+same() { python3 -B "$here/same_results.py" ./execute-log "$bin/execute-log" "$seed" "$1"; }
+
+# Link execute-log.c with the objects of the released daemon.
+build_old()
+{
+	top=${old%/build/bin}
+	find "$top/build/obj" -name '*.o' ! -path '*/userspace/tools/*' ! -path '*/userspace/gateway/*' \
+		-exec ar qcsT old.a {} + &&
+		cc -D_GNU_SOURCE -DRELEASE_A8125E34 -I"$top/userspace/include" -I"$top/uapi" -I"$top/kmod" \
+			-I"$top/userspace" -o execute-log "$here/execute-log.c" \
+			"$top/selftests/members/fixture.c" old.a -llmdb -linih -lcrypto -lseccomp -lpthread -lm
+}
+
+build_release a8125e34 || skip_all "this tree has no history"
+build_old || bail "execute-log.c cannot be built with the release"
+diag "SEED=$seed"
+check "all operations, votes and changes of roles, before and after a restore" same mixed
+check "a full store, in state format 1" same full
+check "pages, deletions and leases at their limits" same large
+check "the service kv" same kv
+check "plain operations on the service redis" same redis
+check "the comparison fails once version 3 is enabled" exits 1 'the releases differ' same switched
+done_testing
