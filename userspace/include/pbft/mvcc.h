@@ -32,7 +32,8 @@ extern "C" {
 /* Maximum number of comparisons and requests in a whole transaction, nested ones included. */
 #define PBFT_MVCC_ENTRIES_MAX	1024
 #define PBFT_MVCC_DEPTH_MAX	32	/* deepest nesting of transactions */
-/* Maximum number of keys that one request may delete, or that may be attached to one lease. */
+#define PBFT_MVCC_LEASE_KEYS_MAX	(1 << 24)	/* max. keys attached to one lease */
+/* Before cluster version 3, the most keys that one request may delete, or that a lease may have. */
 #define PBFT_MVCC_KEYS_MAX	16384
 #define PBFT_MVCC_TTL_MIN	2	/* seconds; a shorter TTL is raised to this */
 #define PBFT_MVCC_TTL_MAX	9000000000ll
@@ -44,7 +45,7 @@ enum pbft_mvcc_error {
 	PBFT_MVCC_LONG_KEY,
 	PBFT_MVCC_TOO_LARGE,		/* exceeds PBFT_MVCC_VALUE_MAX or PBFT_MVCC_REQUEST_MAX */
 	PBFT_MVCC_TOO_MANY_OPS,		/* exceeds PBFT_MVCC_LIST_MAX, _ENTRIES_MAX or _DEPTH_MAX */
-	/* The request exceeds PBFT_MVCC_KEYS_MAX, or would examine a million keys. */
+	/* The request would examine more than a million keys, or has two large deletions. */
 	PBFT_MVCC_TOO_MANY_KEYS,
 	/*
 	 * One execution of the transaction could put the same key twice, or both put and delete it.
@@ -57,7 +58,7 @@ enum pbft_mvcc_error {
 	PBFT_MVCC_LEASE_NOT_FOUND,
 	PBFT_MVCC_LEASE_EXISTS,
 	PBFT_MVCC_LEASE_TTL,		/* the TTL is above PBFT_MVCC_TTL_MAX */
-	PBFT_MVCC_LEASE_FULL,		/* the lease already has PBFT_MVCC_KEYS_MAX keys */
+	PBFT_MVCC_LEASE_FULL,		/* the lease already has the most keys allowed */
 	PBFT_MVCC_OTHER_SERVICE,	/* the cluster runs a service other than mvcc */
 	PBFT_MVCC_DENIED,		/* the client's role lacks a permission */
 };
@@ -83,6 +84,9 @@ static inline struct pbft_slice pbft_slice_of(const char *text)
  *
  * Set *@key and *@end to the range of all keys that begin with @prefix. *@end points into @buf.
  */
+void pbft_mvcc_long_prefix(struct pbft_slice prefix, struct pbft_slice *key, struct pbft_slice *end,
+			   uint8_t buf[PBFT_MVCC_LONG_KEY_MAX + 1]);
+/* The same with a smaller buffer. The range is empty if @prefix is longer than @buf. */
 void pbft_mvcc_prefix(struct pbft_slice prefix, struct pbft_slice *key, struct pbft_slice *end,
 		      uint8_t buf[PBFT_MVCC_KEY_MAX + 1]);
 

@@ -11,6 +11,11 @@
 #include "kv.h"
 
 #define MVCC_MAGIC	8	/* the first byte of every operation and result */
+/*
+ * The first byte of an operation that names long keys, which have more than PBFT_MVCC_KEY_MAX bytes.
+ * It is unknown before cluster version 3.
+ */
+#define MVCC_MAGIC_LONG	9
 
 /*
  * The opcode, which is the second byte of an operation. Besides these values, the request types
@@ -38,7 +43,9 @@ enum mvcc_opcode {
  * The bounds of a key range are truncated to this many bytes. All keys are shorter, so the range
  * still contains the same keys.
  */
-#define MVCC_BOUND_MAX	(PBFT_MVCC_KEY_MAX + 1)
+#define MVCC_BOUND_MAX	(PBFT_MVCC_LONG_KEY_MAX + 1)
+/* The same after MVCC_MAGIC, where that holds only if no long key shares the remaining bytes. */
+#define MVCC_SHORT_BOUND_MAX	(PBFT_MVCC_KEY_MAX + 1)
 
 /* The flags of a range request that are sent to the service. Sorting is left to the client. */
 #define MVCC_RANGE_FLAGS	(PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY | PBFT_MVCC_NO_COUNT)
@@ -73,6 +80,16 @@ static inline int mvcc_cmp(struct pbft_slice a, struct pbft_slice b)
 	const size_t len = min(a.len, b.len);
 
 	return (len ? memcmp(a.data, b.data, len) : 0) ?: (a.len > b.len) - (a.len < b.len);
+}
+
+static inline bool mvcc_is_long(struct pbft_slice key)
+{
+	return key.len > PBFT_MVCC_KEY_MAX;
+}
+
+static inline struct pbft_slice mvcc_truncate(struct pbft_slice s, size_t len)
+{
+	return (struct pbft_slice){ s.data, min(s.len, len) };
 }
 
 /* A range of keys. See pbft_mvcc_prefix() for the meaning of @end. */
@@ -140,11 +157,11 @@ static inline struct mvcc_pos mvcc_get_pos(struct mvcc_reader *r)
 	return (struct mvcc_pos){ rev, mvcc_get(r, 4) };
 }
 
-static inline struct mvcc_range mvcc_get_range(struct mvcc_reader *r)
+static inline struct mvcc_range mvcc_get_range(struct mvcc_reader *r, size_t key_max)
 {
 	const struct pbft_slice key = mvcc_get_string(r), end = mvcc_get_string(r);
 
-	r->bad |= key.len > MVCC_BOUND_MAX || end.len > MVCC_BOUND_MAX;
+	r->bad |= key.len > key_max + 1 || end.len > key_max + 1;
 	return (struct mvcc_range){ key, end };
 }
 
@@ -154,13 +171,13 @@ static inline bool mvcc_get_done(const struct mvcc_reader *r)
 	return !r->bad && !r->left;
 }
 
-/* Are the requests in @r only a RANGE of one key, at the current revision? */
+/* Are the requests in @r only a RANGE of one short key, at the current revision? */
 static inline bool mvcc_reads_one_key(struct mvcc_reader r)
 {
 	if (mvcc_get(&r, 1) != PBFT_MVCC_RANGE)
 		return false;
 	mvcc_get(&r, 1);	/* the flags */
-	if (mvcc_get_range(&r).end.len || mvcc_get(&r, 8))
+	if (mvcc_is_long(mvcc_get_string(&r)) || mvcc_get_string(&r).len || mvcc_get(&r, 8))
 		return false;
 	mvcc_get(&r, 4);	/* the limit */
 	return mvcc_get_done(&r);
@@ -202,8 +219,6 @@ static inline void mvcc_put_pos(struct pbft_kv_writer *w, struct mvcc_pos pos)
 static inline void mvcc_put_range(struct pbft_kv_writer *w, struct pbft_slice key,
 				  struct pbft_slice end)
 {
-	key.len = min_t(size_t, key.len, MVCC_BOUND_MAX);
-	end.len = min_t(size_t, end.len, MVCC_BOUND_MAX);
 	mvcc_put_string(w, key);
 	mvcc_put_string(w, end);
 }

@@ -58,6 +58,8 @@ static int decode(struct mvcc_call *c, struct mvcc_reader *r)
 		res->lease = mvcc_get(r, 8);
 		res->ttl = mvcc_get(r, 8);
 		res->granted_ttl = mvcc_get(r, 8);
+		/* The lease may have ended since the previous page of its keys. */
+		res->n_kvs = res->ttl < 0 ? 0 : res->n_kvs;
 	} else if (type == PBFT_MVCC_STATUS) {
 		res->compacted = mvcc_get(r, 8);
 		res->bytes = mvcc_get(r, 8);
@@ -86,7 +88,9 @@ static int send_from(struct mvcc_call *c, struct pbft_slice from)
 {
 	const struct pbft_mvcc_request *rq = &c->rq;
 	enum mvcc_mode way = from.len ? MVCC_BULK : MVCC_READ;
-	struct pbft_kv_writer w = MVCC_FIELDS;
+	const u8 opcode = rq->type | (from.len > MVCC_SHORT_BOUND_MAX ? MVCC_LONG : 0);
+	u8 buf[MVCC_LONG_FIELDS_MAX];
+	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 
 	switch (rq->type) {
 	case PBFT_MVCC_COMPACT:
@@ -114,7 +118,7 @@ static int send_from(struct mvcc_call *c, struct pbft_slice from)
 	default:
 		mvcc_put(&w, 0, 8);
 	}
-	return mvcc_send(&c->task, way, rq->type, &w, answered, NULL);
+	return mvcc_send(&c->task, way, opcode, &w, answered, NULL);
 }
 
 int mvcc_admin_send(struct mvcc_call *c)

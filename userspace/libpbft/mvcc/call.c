@@ -50,7 +50,8 @@ static void end_request(struct mvcc_call *c)
 	mvcc_task_end(&c->task);
 	mvcc_arena_free(&c->request_arena);
 	mvcc_arena_free(&c->candidates);
-	free(c->encoded.out);
+	free(c->encoded.w.out);
+	free(c->truncated.w.out);
 }
 
 void mvcc_call_abandon(struct mvcc_call *c)
@@ -76,6 +77,17 @@ void mvcc_call_finish(struct mvcc_call *c, int err)
 	done(arg, err, err ? NULL : &c->response);
 }
 
+/* Before cluster version 3 there are no long keys, so truncated bounds select the same keys. */
+static void restart_truncated(struct mvcc_call *c)
+{
+	swap(c->encoded, c->truncated);
+	c->key_max = PBFT_MVCC_KEY_MAX;
+	if (c->encoded.w.out)
+		mvcc_call_restart(c);
+	else
+		mvcc_call_finish(c, PBFT_MVCC_LONG_KEY);
+}
+
 static void executed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
 {
 	struct mvcc_call *c = to_call(t);
@@ -83,6 +95,8 @@ static void executed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader
 	release_slot(c);
 	if (err == MVCC_BUSY || err == MVCC_NO_UPLOAD)
 		mvcc_call_restart(c);
+	else if (err == PBFT_MVCC_OTHER_SERVICE && c->encoded.long_keys)
+		restart_truncated(c);
 	else if (err)
 		mvcc_call_finish(c, err);
 	else
@@ -96,8 +110,9 @@ static int commit(struct mvcc_call *c)
 	struct pbft_kv_writer w = MVCC_FIELDS;
 
 	mvcc_put(&w, c->slot, 1);
-	mvcc_put(&w, c->encoded.len, 4);
-	return mvcc_send(&c->task, MVCC_ORDERED, MVCC_OP_COMMIT, &w, committed, NULL);
+	mvcc_put(&w, c->encoded.w.len, 4);
+	return mvcc_send(&c->task, MVCC_ORDERED, MVCC_OP_COMMIT | c->encoded.long_keys, &w,
+			 committed, NULL);
 }
 
 static void committed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
@@ -120,7 +135,8 @@ static void piece_stored(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 static int send_piece(struct mvcc_call *c)
 {
 	const struct pbft_slice piece = {
-		c->encoded.out + c->uploaded, min_t(size_t, c->encoded.len - c->uploaded, MVCC_PIECE),
+		c->encoded.w.out + c->uploaded,
+		min_t(size_t, c->encoded.w.len - c->uploaded, MVCC_PIECE),
 	};
 	u8 buf[16 + MVCC_PIECE];
 	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
@@ -132,7 +148,7 @@ static int send_piece(struct mvcc_call *c)
 	mvcc_put_string(&w, piece);
 	c->uploaded += piece.len;
 	return mvcc_send(&c->task, MVCC_ORDERED, MVCC_OP_UPLOAD, &w, piece_stored, NULL) ?:
-	       c->uploaded == c->encoded.len ? commit(c) : 0;
+	       c->uploaded == c->encoded.w.len ? commit(c) : 0;
 }
 
 static void piece_stored(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
@@ -168,8 +184,8 @@ static int send_directly(struct mvcc_call *c)
 {
 	if (c->rq.type > PBFT_MVCC_TXN)
 		return mvcc_admin_send(c);
-	return mvcc_send(&c->task, c->writes ? MVCC_ORDERED : MVCC_READ, MVCC_OP_REQUESTS,
-			 &c->encoded, executed, NULL);
+	return mvcc_send(&c->task, c->encoded.writes ? MVCC_ORDERED : MVCC_READ,
+			 MVCC_OP_REQUESTS | c->encoded.long_keys, &c->encoded.w, executed, NULL);
 }
 
 void mvcc_call_restart(struct mvcc_call *c)
@@ -181,7 +197,7 @@ void mvcc_call_restart(struct mvcc_call *c)
 	c->fetch = (struct mvcc_fetch){ 0 };
 	c->n_pages = 0;
 	c->pages_done = 0;
-	if (c->encoded.len > DIRECT_MAX)
+	if (c->encoded.w.len > DIRECT_MAX)
 		upload(c);
 	else if (send_directly(c))
 		mvcc_call_finish(c, -ENOMEM);
@@ -198,7 +214,7 @@ bool mvcc_call_may_grow(struct mvcc_call *c, bool complete, void (*resume)(struc
 	if (c->resume)
 		list_move_tail(&c->waiting, &c->task.m->wait_to_grow);
 	else if (err)
-		mvcc_call_finish(c, err > 0 && c->writes ? -ENODATA : err);
+		mvcc_call_finish(c, err > 0 && c->encoded.writes ? -ENODATA : err);
 	return !err;
 }
 
@@ -236,7 +252,9 @@ static int prepare(struct mvcc_call *c)
 
 	if (c->rq.type > PBFT_MVCC_TXN)
 		return c->rq.type > PBFT_MVCC_STATUS ? -EINVAL : 0;
-	err = mvcc_encode(&c->encoded, &c->rq, &c->writes);
+	err = mvcc_encode(&c->encoded, &c->rq, c->key_max);
+	if (c->encoded.long_keys && mvcc_encode(&c->truncated, &c->rq, PBFT_MVCC_KEY_MAX) == -ENOMEM)
+		err = -ENOMEM;
 	if (!err)
 		mvcc_copy_request(&c->request_arena, &c->rq);
 	return err ?: c->request_arena.err;
@@ -259,6 +277,7 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 		.response.type = rq->type, .arena.limit = m->memory_limit,
 		.request_arena.limit = SIZE_MAX, .rq = *rq, .expires = expires_at(now_ns(), timeout),
 		.done = done, .arg = arg, .slot = -1, .candidates.limit = m->memory_limit,
+		.key_max = PBFT_MVCC_LONG_KEY_MAX,
 	};
 	/*
 	 * After fork(), both processes have a copy of a call that is still queued, and only one may
@@ -268,12 +287,12 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 	m->client->calls++;
 	INIT_LIST_HEAD(&c->waiting);
 	mvcc_task_start(&c->task, m, call_timer);
-	err = prepare(c) ?: c->encoded.len > DIRECT_MAX ? 0 : send_directly(c);
+	err = prepare(c) ?: c->encoded.w.len > DIRECT_MAX ? 0 : send_directly(c);
 	if (err) {
 		mvcc_call_abandon(c);
 		return err;
 	}
-	mvcc_task_set_timer(&c->task, c->encoded.len > DIRECT_MAX ? 0 : c->expires ?: U64_MAX);
+	mvcc_task_set_timer(&c->task, c->encoded.w.len > DIRECT_MAX ? 0 : c->expires ?: U64_MAX);
 	*call = c;
 	return 0;
 }

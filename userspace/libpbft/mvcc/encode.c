@@ -7,8 +7,9 @@
 
 struct encoder {
 	struct pbft_kv_writer w;
-	u32 entries;
+	u32 entries, key_max;
 	bool writes;
+	u8 long_keys;
 };
 
 static bool is_filtered(const struct pbft_mvcc_request *rq)
@@ -27,6 +28,13 @@ u32 mvcc_range_limit(const struct pbft_mvcc_request *rq)
 	if (rq->sort != PBFT_MVCC_KEY || rq->flags & PBFT_MVCC_DESCEND || is_filtered(rq))
 		return 0;
 	return rq->limit > 0 && rq->limit <= U32_MAX ? rq->limit : 0;
+}
+
+u8 mvcc_encode_range(struct pbft_kv_writer *w, struct pbft_slice key, struct pbft_slice end,
+		     u32 key_max)
+{
+	mvcc_put_range(w, mvcc_truncate(key, key_max + 1), mvcc_truncate(end, key_max + 1));
+	return key_max > PBFT_MVCC_KEY_MAX && (mvcc_is_long(key) || mvcc_is_long(end)) ? MVCC_LONG : 0;
 }
 
 static bool is_slice(struct pbft_slice s)
@@ -55,7 +63,7 @@ static int encode_compare(struct encoder *e, const struct pbft_mvcc_compare *c)
 		return err ?: -EINVAL;
 	mvcc_put(&e->w, c->field, 1);
 	mvcc_put(&e->w, c->relation, 1);
-	mvcc_put_range(&e->w, c->key, c->end);
+	e->long_keys |= mvcc_encode_range(&e->w, c->key, c->end, e->key_max);
 	if (c->field == PBFT_MVCC_VALUE)
 		mvcc_put_string(&e->w, c->value);
 	else
@@ -119,9 +127,10 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 		mvcc_put_string(w, rq->key);
 		mvcc_put_string(w, rq->value);
 		mvcc_put(w, rq->lease, 8);
-		return rq->end.len ? -EINVAL : rq->key.len > PBFT_MVCC_KEY_MAX ? PBFT_MVCC_LONG_KEY : 0;
+		e->long_keys |= mvcc_is_long(rq->key) ? MVCC_LONG : 0;
+		return rq->end.len ? -EINVAL : rq->key.len > e->key_max ? PBFT_MVCC_LONG_KEY : 0;
 	}
-	mvcc_put_range(w, rq->key, rq->end);
+	e->long_keys |= mvcc_encode_range(w, rq->key, rq->end, e->key_max);
 	if (rq->type == PBFT_MVCC_RANGE) {
 		mvcc_put(w, max_t(s64, rq->revision, 0), 8);
 		mvcc_put(w, mvcc_range_limit(rq), 4);
@@ -130,19 +139,18 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 }
 
 /* Encode twice: first without a buffer, to find the size, and then into a buffer of that size. */
-int mvcc_encode(struct pbft_kv_writer *w, const struct pbft_mvcc_request *rq, bool *writes)
+int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, u32 key_max)
 {
-	struct encoder e = { 0 };
+	struct encoder e = { .key_max = key_max };
 	const int err = encode_request(&e, rq, 0);
 
 	if (err || e.w.len > PBFT_MVCC_REQUEST_MAX)
 		return err ?: PBFT_MVCC_TOO_LARGE;
-	e = (struct encoder){ .w = { malloc(e.w.len), e.w.len, 0 } };
+	e = (struct encoder){ .w = { malloc(e.w.len), e.w.len, 0 }, .key_max = key_max };
 	if (!e.w.out)
 		return -ENOMEM;
 	encode_request(&e, rq, 0);
-	*w = e.w;
-	*writes = e.writes;
+	*out = (struct mvcc_encoding){ e.w, e.writes, e.long_keys };
 	return 0;
 }
 

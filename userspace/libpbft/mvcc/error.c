@@ -5,13 +5,14 @@
 static const char *const messages[] = {
 	[PBFT_MVCC_MALFORMED] = "the request is malformed",
 	[PBFT_MVCC_EMPTY_KEY] = "the key is empty",
-	[PBFT_MVCC_LONG_KEY] = "the key is too long: the limit is 500 bytes, and 483 for the name of a lock",
+	[PBFT_MVCC_LONG_KEY] =
+		"the key is too long: the limit is 4096 bytes (500 before cluster version 3), and 17 fewer for the name of a lock",
 	[PBFT_MVCC_TOO_LARGE] =
 		"the request is too large: the limit is 1.5 MiB (1572864 bytes) of values, plus 16 KiB for the rest of the request",
 	[PBFT_MVCC_TOO_MANY_OPS] =
 		"the transaction has too many operations: the limits are 128 in a list, 1024 in all, and a depth of 32",
 	[PBFT_MVCC_TOO_MANY_KEYS] =
-		"the request covers too many keys: it may delete at most 16384 keys, and examine at most a million",
+		"the request covers too many keys: it may examine a million, including deleted ones that are not compacted, and delete more than 16384 in only one range (in none before cluster version 3)",
 	[PBFT_MVCC_DUPLICATE_KEY] = "the transaction puts a key that it also puts or deletes elsewhere",
 	[PBFT_MVCC_KEY_NOT_FOUND] = "the key does not exist",
 	[PBFT_MVCC_COMPACTED] = "the revision has been compacted",
@@ -20,7 +21,8 @@ static const char *const messages[] = {
 	[PBFT_MVCC_LEASE_NOT_FOUND] = "the lease does not exist, or has expired",
 	[PBFT_MVCC_LEASE_EXISTS] = "a lease with this id exists already",
 	[PBFT_MVCC_LEASE_TTL] = "the TTL is too large: the limit is 9000000000 seconds",
-	[PBFT_MVCC_LEASE_FULL] = "the lease has too many keys: the limit is 16384",
+	[PBFT_MVCC_LEASE_FULL] =
+		"the lease has too many keys: the limit is 16777216 (16384 before cluster version 3)",
 	[PBFT_MVCC_OTHER_SERVICE] = "the cluster does not run the service mvcc (pbftd --service mvcc)",
 };
 

@@ -9,7 +9,7 @@
 
 #include "priv.h"
 
-#define NAME_MAX_LEN	(PBFT_MVCC_KEY_MAX - 1 - 16)
+#define NAME_MAX_LEN	(PBFT_MVCC_LONG_KEY_MAX - 1 - 16)
 
 struct pbft_mvcc_lock {
 	/* This task's timer fails the lock if the lease is not renewed in time, or at @give_up. */
@@ -25,7 +25,7 @@ struct pbft_mvcc_lock {
 	bool held, ended;
 	pbft_mvcc_lock_fn fn;
 	void *arg;
-	char key_bytes[PBFT_MVCC_KEY_MAX + 1];
+	char key_bytes[PBFT_MVCC_LONG_KEY_MAX + 1];
 	struct pbft_slice key, prefix;
 	size_t vlen;
 	u8 value[];
@@ -142,11 +142,11 @@ static int check(struct pbft_mvcc_lock *l)
 		.type = PBFT_MVCC_TXN, .compares = &ours, .n_compares = 1,
 		.success = &predecessor, .n_success = 1,
 	};
-	u8 end[PBFT_MVCC_KEY_MAX + 1];
+	u8 end[PBFT_MVCC_LONG_KEY_MAX + 1];
 
 	pbft_mvcc_watch_close(l->watch);
 	l->watch = NULL;
-	pbft_mvcc_prefix(l->prefix, &predecessor.key, &predecessor.end, end);
+	pbft_mvcc_long_prefix(l->prefix, &predecessor.key, &predecessor.end, end);
 	return find_contenders(&l->call, l->task.m, &txn, 0, checked, l);
 }
 
@@ -287,14 +287,14 @@ int pbft_mvcc_lock_holder(struct pbft_mvcc *m, struct pbft_slice name, u64 timeo
 	struct pbft_mvcc_request rq = {
 		.type = PBFT_MVCC_RANGE, .sort = PBFT_MVCC_CREATE_REVISION, .limit = 1,
 	};
-	u8 end[PBFT_MVCC_KEY_MAX + 1];
-	char buf[PBFT_MVCC_KEY_MAX];
+	u8 end[PBFT_MVCC_LONG_KEY_MAX + 1];
+	char buf[PBFT_MVCC_LONG_KEY_MAX];
 	struct pbft_slice prefix;
 	struct mvcc_call *call;
 	const int err = make_prefix(&prefix, buf, name);
 
 	if (err)
 		return err;
-	pbft_mvcc_prefix(prefix, &rq.key, &rq.end, end);
+	pbft_mvcc_long_prefix(prefix, &rq.key, &rq.end, end);
 	return find_contenders(&call, m, &rq, timeout, done, arg);
 }

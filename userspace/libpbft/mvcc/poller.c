@@ -149,6 +149,8 @@ static void update_pause(const struct mvcc_poller *f, bool more)
 			  now_ns() - f->sent_at < f->task.m->client->cluster->cfg.t_base / 4;
 
 	ws->pause = idle ? min(max(2 * ws->pause, PAUSE_MIN), PAUSE_MAX) : 0;
+	if (!more && f->at.rev <= f->through)
+		ws->blocked = f->at.rev;
 	if (f->kind == MVCC_POLL_CURRENT)
 		ws->unwatched = f->n_events && !f->watched && !more ? ws->unwatched + 1 : 0;
 }
@@ -204,6 +206,8 @@ static void poller_timer(struct mvcc_task *t, u64 now)
 
 static u64 pause_before(const struct mvcc_poller *f, const struct mvcc_watches *ws)
 {
+	if (f->after + 1 == ws->blocked)
+		return PAUSE_MIN;
 	if (f->flags & MVCC_NO_WAIT)
 		return 0;
 	if (ws->unwatched >= UNWATCHED_PAGES)

@@ -82,6 +82,9 @@ void mvcc_task_cancel(struct mvcc_task *t);
 /* Like mvcc_task_cancel(), and unregister the task, so that the caller may free it. */
 void mvcc_task_end(struct mvcc_task *t);
 
+/* Add this to an opcode to send the operation with MVCC_MAGIC_LONG. */
+#define MVCC_LONG	0x80
+
 /*
  * Queue an operation of @opcode with a copy of its @fields. @fn gets its result. With
  * MVCC_OP_REQUESTS, @fields holds one request, which may be sent together with others. Return 0 or
@@ -93,11 +96,12 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct p
 int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one);
 
 /*
- * Initializes a struct pbft_kv_writer with a buffer on the stack, which is large enough for one key
- * range and a few numbers.
+ * Initializes a struct pbft_kv_writer with a buffer on the stack, which is large enough for a few
+ * numbers and a range of short keys. A range of long keys needs MVCC_LONG_FIELDS_MAX bytes.
  */
 #define MVCC_FIELDS	{ (u8[MVCC_FIELDS_MAX]) { 0 }, MVCC_FIELDS_MAX, 0 }
-#define MVCC_FIELDS_MAX	(64 + 2 * MVCC_BOUND_MAX)
+#define MVCC_FIELDS_MAX	(64 + 2 * MVCC_SHORT_BOUND_MAX)
+#define MVCC_LONG_FIELDS_MAX	(64 + 2 * MVCC_BOUND_MAX)
 
 /* ---- memory of results (arena.c) ---------------------------------------------------- */
 
@@ -148,8 +152,17 @@ void mvcc_fetch_start(struct mvcc_fetch *f, struct mvcc_task *t, struct mvcc_are
 
 /* ---- requests (encode.c, call.c, range.c) ------------------------------------------------ */
 
-/* Check a RANGE, PUT, DELETE or TXN request, and encode it. The caller frees w->out. */
-int mvcc_encode(struct pbft_kv_writer *w, const struct pbft_mvcc_request *rq, bool *writes);
+struct mvcc_encoding {
+	struct pbft_kv_writer w;	/* the caller frees w.out */
+	bool writes;
+	u8 long_keys;			/* MVCC_LONG or 0 */
+};
+
+/* Check a RANGE, PUT, DELETE or TXN request, and encode it for keys of up to @key_max bytes. */
+int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, u32 key_max);
+/* Encode a range for such keys. Return MVCC_LONG if the operation needs that, or else 0. */
+u8 mvcc_encode_range(struct pbft_kv_writer *w, struct pbft_slice key, struct pbft_slice end,
+		     u32 key_max);
 /*
  * Copy to @a the parts of @rq that are needed to complete its response. Values and comparisons are
  * not copied.
@@ -190,8 +203,10 @@ struct mvcc_call {
 	struct mvcc_arena request_arena;
 	struct mvcc_arena candidates;	/* keys of a sorted range that may yet miss its limit */
 	struct pbft_mvcc_request rq;
-	struct pbft_kv_writer encoded;
-	bool writes;
+	struct mvcc_encoding encoded;
+	/* What replaces @encoded if the cluster has no long keys yet. Empty if the request puts one. */
+	struct mvcc_encoding truncated;
+	u32 key_max;			/* the longest key that we assume the cluster to have */
 	u64 expires;			/* when the call times out; 0: never */
 	pbft_mvcc_done_fn done;
 	void *arg;

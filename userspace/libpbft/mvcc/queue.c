@@ -37,7 +37,7 @@ struct op {
 	struct mvcc_task *task;
 	bool sent;
 	bool cacheable;			/* it may be sent in a packed READ */
-	u8 opcode;
+	u8 magic, opcode;
 	mvcc_reply_fn *fn;
 	void *arg;
 	u32 len;
@@ -226,7 +226,10 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct p
 
 	if (!op)
 		return -ENOMEM;
-	*op = (struct op){ .task = t, .opcode = opcode, .fn = fn, .arg = arg, .len = fields->len };
+	*op = (struct op){
+		.task = t, .magic = opcode & MVCC_LONG ? MVCC_MAGIC_LONG : MVCC_MAGIC,
+		.opcode = opcode & ~MVCC_LONG, .fn = fn, .arg = arg, .len = fields->len,
+	};
 	op->cacheable = opcode == MVCC_OP_REQUESTS &&
 			mvcc_reads_one_key((struct mvcc_reader){ fields->out, fields->len, false });
 	memcpy(op->fields, fields->out, fields->len);
@@ -261,12 +264,13 @@ static u32 pack(struct pbft_mvcc *m, enum mvcc_mode way, struct pbft_kv_writer *
 {
 	const size_t limit = pack_limit(m->client, way);
 	u32 count = 0, entries = 0;
-	struct op *op;
+	struct op *op = list_first_entry(&m->queue[way], struct op, node);
 
-	mvcc_put(w, MVCC_MAGIC, 1);
-	mvcc_put(w, list_first_entry(&m->queue[way], struct op, node)->opcode, 1);
+	mvcc_put(w, op->magic, 1);
+	mvcc_put(w, op->opcode, 1);
 	list_for_each_entry(op, &m->queue[way], node) {
-		const bool packs = op->opcode == MVCC_OP_REQUESTS && w->out[1] == op->opcode;
+		const bool packs = op->opcode == MVCC_OP_REQUESTS && w->out[0] == op->magic &&
+				   w->out[1] == op->opcode;
 
 		entries += packs ? entries_of(op) : 0;
 		if (count && (!packs || count == MVCC_PACK_MAX || w->len + op->len > limit ||

@@ -102,10 +102,10 @@ static void decode(struct mvcc_call *c, const struct pbft_mvcc_request *rq,
  */
 static void fail(struct mvcc_call *c, int err)
 {
-	if (err == PBFT_MVCC_COMPACTED && !c->writes)
+	if (err == PBFT_MVCC_COMPACTED && !c->encoded.writes)
 		mvcc_call_restart(c);
 	else
-		mvcc_call_finish(c, err > 0 && c->writes ? -ENODATA : err);
+		mvcc_call_finish(c, err > 0 && c->encoded.writes ? -ENODATA : err);
 }
 
 static void values_fetched(struct mvcc_task *t, int err)
@@ -167,7 +167,8 @@ static void request_page(struct mvcc_call *c)
 	struct mvcc_pages *p = &c->pages[c->pages_done];
 	const u32 limit = is_range(p) ? mvcc_range_limit(p->rq) : 0;
 	const bool only_count = limit && p->response->n_kvs >= limit;
-	struct pbft_kv_writer w = MVCC_FIELDS;
+	u8 buf[MVCC_LONG_FIELDS_MAX], opcode;
+	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 
 	if (!mvcc_call_may_grow(c, false, request_page))
 		return;
@@ -176,9 +177,8 @@ static void request_page(struct mvcc_call *c)
 	mvcc_put(&w, mvcc_range_flags(p->rq) | (only_count ? PBFT_MVCC_COUNT_ONLY : 0) |
 		     (omits_values(p) ? PBFT_MVCC_KEYS_ONLY : 0), 1);
 	mvcc_put(&w, limit && !only_count ? limit - p->response->n_kvs : 0, 4);
-	mvcc_put_range(&w, p->next, p->rq->end);
-	if (mvcc_send(&c->task, p->rq->end.len ? MVCC_BULK : MVCC_READ, MVCC_OP_PAGE, &w, page_arrived,
-		      NULL))
+	opcode = MVCC_OP_PAGE | mvcc_encode_range(&w, p->next, p->rq->end, c->key_max);
+	if (mvcc_send(&c->task, p->rq->end.len ? MVCC_BULK : MVCC_READ, opcode, &w, page_arrived, NULL))
 		fail(c, -ENOMEM);
 }
 

@@ -18,7 +18,7 @@ void mvcc_get_version(struct mvcc_reader *r, struct pbft_mvcc_kv *kv)
 	kv->lease = mvcc_get(r, 8);
 	len = mvcc_get(r, 4);
 	kv->value = mvcc_get_string(r);
-	r->bad |= len > PBFT_MVCC_VALUE_MAX || kv->key.len > PBFT_MVCC_KEY_MAX;
+	r->bad |= len > PBFT_MVCC_VALUE_MAX || kv->key.len > PBFT_MVCC_LONG_KEY_MAX;
 	if (kv->value.len != len)
 		kv->value = (struct pbft_slice){ NULL, len };
 }

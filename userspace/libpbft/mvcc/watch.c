@@ -95,14 +95,24 @@ static int prepare_watches(struct pbft_mvcc *m)
 }
 
 /* No stored key is empty, so an empty @key stands for the smallest one, a single zero byte. */
-static void set_range(struct pbft_mvcc_watch *w, struct pbft_slice key, struct pbft_slice end)
+static struct pbft_mvcc_watch *new_watch(struct pbft_slice key, struct pbft_slice end)
 {
-	const struct mvcc_range *r = &w->cursor.span.range;
+	const bool single = !end.len;
+	struct pbft_mvcc_watch *w;
+	struct mvcc_range *r;
 
-	mvcc_span_set(&w->cursor.span,
-		      (struct mvcc_range){ key.len ? key : (struct pbft_slice){ "", 1 }, end });
+	key = key.len ? mvcc_truncate(key, MVCC_BOUND_MAX) : (struct pbft_slice){ "", 1 };
+	end = single ? key : mvcc_truncate(end, MVCC_BOUND_MAX);
+	w = calloc(1, sizeof(*w) + key.len + end.len + single);
+	if (!w)
+		return NULL;
+	r = &w->range;
+	r->key = (struct pbft_slice){ memcpy(w->bounds, key.data, key.len), key.len };
+	r->end = (struct pbft_slice){ memcpy(w->bounds + key.len, end.data, end.len), end.len + single };
+	mvcc_span_set(&w->cursor.span, *r);
 	w->keys.low = (struct pbft_bound){ r->key.data, r->key.len };
 	w->keys.high = (struct pbft_bound){ mvcc_is_unbounded(r) ? NULL : r->end.data, r->end.len };
+	return w;
 }
 
 int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *m, struct pbft_slice key,
@@ -116,11 +126,13 @@ int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *m, st
 		return -EINVAL;
 	if (m->closing)
 		return -ECANCELED;
-	w = prepare_watches(m) ? NULL : malloc(sizeof(*w));
+	w = prepare_watches(m) ? NULL : new_watch(key, end);
 	if (!w)
 		return -ENOMEM;
-	*w = (struct pbft_mvcc_watch){ .cursor.flags = flags, .start = start, .fn = fn, .arg = arg };
-	set_range(w, key, end);
+	w->cursor.flags = flags;
+	w->start = start;
+	w->fn = fn;
+	w->arg = arg;
 	mvcc_task_start(&w->task, m, abandon);
 	mvcc_put(&fields, start, 8);
 	if (mvcc_send(&w->task, MVCC_READ, PBFT_MVCC_STATUS, &fields, created, NULL)) {

@@ -20,10 +20,10 @@
 
 #define MVCC_POLLERS	(3 * MVCC_POLLS)
 
-/* A copy of a range of keys, with an explicit end even for a single key. */
+/* A range that a poll can name. It has short bounds, and an explicit end even for a single key. */
 struct mvcc_span {
 	struct mvcc_range range;
-	u8 key[MVCC_BOUND_MAX + 1], end[MVCC_BOUND_MAX + 1];
+	u8 key[MVCC_SHORT_BOUND_MAX], end[MVCC_SHORT_BOUND_MAX];
 };
 
 /* Only watches of one kind wait for the same poller, so that none is delayed by a costlier kind. */
@@ -58,6 +58,8 @@ struct pbft_mvcc_watch {
 	pbft_mvcc_watch_fn fn;
 	void *arg;
 	struct mvcc_cursor cursor;
+	struct mvcc_range range;	/* the watched keys, with an explicit end; points into @bounds */
+	u8 bounds[];
 };
 
 /* An event of a page. The data of a value is NULL until a watch has it fetched. */
@@ -97,6 +99,8 @@ struct mvcc_watches {
 	struct mvcc_poller poller[MVCC_POLLERS];
 	/* Delay before the next long poll. It grows while polls return at once without events. */
 	u64 pause;
+	/* The revision at which a poll has last stopped to wait for the events of a large deletion. */
+	u64 blocked;
 	u64 unwatched;			/* consecutive pages that only had events of other keys */
 	/* The watch whose callback is running, and which must not be freed meanwhile. */
 	struct pbft_mvcc_watch *calling;
@@ -115,7 +119,7 @@ bool mvcc_watch_notify(struct pbft_mvcc_watch *w, int err, const struct pbft_mvc
 
 /* ---- watch_plan.c ----------------------------------------------------------------- */
 
-/* Both bounds are truncated to MVCC_BOUND_MAX bytes, because no stored key is that long. */
+/* Make @s cover @range, which has an explicit end. Long bounds are moved outwards. */
 void mvcc_span_set(struct mvcc_span *s, struct mvcc_range range);
 /* Can @f advance @c, so that no event is missed? */
 bool mvcc_poller_fits(const struct mvcc_poller *f, const struct mvcc_cursor *c);

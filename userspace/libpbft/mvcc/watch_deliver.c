@@ -58,9 +58,9 @@ static void note_event(struct pbft_interval *keys, void *arg)
 	w->last = d->index;
 }
 
-static bool wants(const struct mvcc_cursor *c, const struct pbft_mvcc_event *e)
+static bool wants(const struct pbft_mvcc_watch *w, const struct pbft_mvcc_event *e)
 {
-	return (u64)e->kv.mod_revision >= c->next && mvcc_contains(&c->span.range, e->kv.key);
+	return (u64)e->kv.mod_revision >= w->cursor.next && mvcc_contains(&w->range, e->kv.key);
 }
 
 static size_t bytes_missing(const struct pbft_mvcc_kv *kv)
@@ -81,7 +81,7 @@ static u64 first_incomplete(struct mvcc_poller *f, struct pbft_mvcc_watch *w)
 	for (size_t i = w->first; i <= w->last; i++) {
 		struct mvcc_page_event *p = &f->events[i];
 
-		if (!wants(&w->cursor, &p->e))
+		if (!wants(w, &p->e))
 			continue;
 		if (bytes >= MVCC_PORTION && (u64)p->e.kv.mod_revision != revision)
 			break;
@@ -113,7 +113,7 @@ static void deliver_page(struct mvcc_poller *f, struct pbft_mvcc_watch *w,
 	for (size_t i = w->first; i <= w->last && (u64)f->events[i].e.kv.mod_revision < next; i++) {
 		const struct pbft_mvcc_event *e = &f->events[i].e;
 
-		if (!wants(c, e))
+		if (!wants(w, e))
 			continue;
 		selected[u.n_events].kv = e->kv;
 		selected[u.n_events++].prev = c->flags & PBFT_MVCC_PREV_KV ? e->prev : none;

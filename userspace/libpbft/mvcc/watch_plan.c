@@ -12,20 +12,17 @@ static const struct mvcc_range all_keys = { { "", 0 }, { "", 1 } };
 
 static struct pbft_slice copy_bound(u8 *to, struct pbft_slice s)
 {
-	const size_t len = min_t(size_t, s.len, MVCC_BOUND_MAX);
-
-	if (len)
-		memcpy(to, s.data, len);
-	to[len] = 0;
-	return (struct pbft_slice){ to, len };
+	return (struct pbft_slice){ memcpy(to, s.data, s.len), s.len };
 }
 
 void mvcc_span_set(struct mvcc_span *s, struct mvcc_range range)
 {
-	s->range.key = copy_bound(s->key, range.key);
-	s->range.end = copy_bound(s->end, range.end.len ? range.end : range.key);
-	if (!range.end.len && s->range.end.len < MVCC_BOUND_MAX)
-		s->range.end.len++;
+	s->range.key = copy_bound(s->key, mvcc_truncate(range.key, sizeof(s->key)));
+	if (range.end.len > sizeof(s->end))
+		pbft_mvcc_prefix(mvcc_truncate(range.end, sizeof(s->end)), &range.key, &s->range.end,
+				 s->end);
+	else
+		s->range.end = copy_bound(s->end, range.end);
 }
 
 /* Make @s cover all live watches, of which there must be one. Return the union of their flags. */

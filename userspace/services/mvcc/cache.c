@@ -33,7 +33,7 @@ void mvcc_offer_range(struct mvcc *m, const struct mvcc_entry *e)
 {
 	struct mvcc_key k;
 
-	if (e->type != PBFT_MVCC_RANGE || e->range.end.len || e->number)
+	if (e->type != PBFT_MVCC_RANGE || e->range.end.len || e->number || mvcc_is_long(e->range.key))
 		return;
 	mvcc_key_bytes(mvcc_key(&k, MVCC_HEAD), e->range.key);
 	mvcc_offer_stamp(m);
@@ -74,7 +74,7 @@ void mvcc_offer_write(struct mvcc *m, struct pbft_slice key, const struct mvcc_v
 	struct pbft_kv_writer w;
 	u32 op_len;
 
-	if (!pbft_offer_stamped_write_begin(m->op, &w))
+	if (mvcc_is_long(key) || !pbft_offer_stamped_write_begin(m->op, &w))
 		return;
 	put_range(&w, key);
 	op_len = w.len;

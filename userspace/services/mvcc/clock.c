@@ -5,7 +5,7 @@
  * Each voter submits its own estimate of the clock in an operation called a tick
  * (pbftd/votes/ticker.c). The clock is the latest time that the estimates of more than f voters have
  * reached, so at least one correct voter has reached it. Executing a tick also expires leases and
- * unfinished uploads (upload.c), and deletes compacted history.
+ * unfinished uploads (upload.c), continues a large deletion, and deletes compacted history.
  *
  * The timestamps of batches cannot serve as this clock. A Byzantine primary can shift them by twice
  * the setting ClockSkew, and they jump after an outage.
@@ -62,9 +62,11 @@ int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick)
 	 * the batch has used up its work budget, so that heavy requests cannot starve expiry.
 	 */
 	if (!op->st->apply->batch_ticked || !mvcc_batch_is_full(&m)) {
-		op->st->apply->batch_ticked = true;
 		mvcc_release(&m);
-		err = mvcc_expire_leases(&m) ?: mvcc_expire_uploads(&m) ?: mvcc_purge(&m, PURGE_EVENTS);
+		err = op->st->apply->batch_ticked ? 0 : mvcc_deletion_continue(&m);
+		op->st->apply->batch_ticked = true;
+		err = err ?: mvcc_expire_leases(&m) ?: mvcc_expire_uploads(&m) ?:
+		      mvcc_purge(&m, PURGE_EVENTS);
 	}
 	return err ?: mvcc_end(&m);
 }
@@ -77,8 +79,8 @@ int mvcc_needs_ticks(struct pbft_store *st)
 	struct mvcc m;
 	int err = mvcc_begin(&m, &op);
 
-	if (err)
-		return err;
+	if (err || mvcc_is_deleting(&m))
+		return err ?: PBFT_TICKS_OVERDUE;
 	err = mvcc_first(&m, mvcc_key(&k, MVCC_DEADLINE), 1, &key, &value);
 	if (!err && mvcc_number_at(&key, 1, 8) <= m.meta.clock)
 		return PBFT_TICKS_OVERDUE;

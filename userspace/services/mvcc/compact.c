@@ -21,6 +21,11 @@ void mvcc_release(struct mvcc *m)
 {
 	struct mvcc_meta *meta = &m->meta;
 
+	/* Watches wait for the events of a large deletion, so their grace period has not begun. */
+	if (mvcc_is_deleting(m) && meta->releasing > m->deletion.start.rev) {
+		meta->release_at = meta->clock + RELEASE_DELAY;
+		m->meta_changed = true;
+	}
 	if (meta->releasing && meta->clock >= meta->release_at) {
 		meta->released = meta->releasing;
 		meta->releasing = 0;
@@ -68,8 +73,8 @@ static int erase_event(struct mvcc *m, struct mvcc_pos pos, u64 *bytes)
 
 	if (err)
 		return err == -ENOENT ? 0 : err;
-	*bytes += e.v.vlen;
-	for (u32 piece = 1; !err && piece * MVCC_PIECE < e.v.vlen; piece++)
+	*bytes += e.v.vlen + (mvcc_is_long(e.key) ? 2 * e.key.len : 0);
+	for (u32 piece = !!e.piece.len; !err && piece * MVCC_PIECE < e.v.vlen; piece++)
 		err = mvcc_erase(m, mvcc_key_number(mvcc_key_pos(&k, MVCC_VALUE_PIECE, pos), piece, 1));
 	return err ?: mvcc_erase(m, mvcc_key_pos(&k, MVCC_EVENT, pos));
 }
@@ -81,14 +86,12 @@ static int erase_event(struct mvcc *m, struct mvcc_pos pos, u64 *bytes)
 static int purge_event(struct mvcc *m, const struct mvcc_event *e, u64 *bytes)
 {
 	struct mvcc_version head;
-	struct mvcc_key k;
 	int err = 0;
 
 	if (!e->v.version) {
-		mvcc_key_bytes(mvcc_key(&k, MVCC_HEAD), e->key);
 		err = mvcc_head(m, e->key, &head);
 		if (!err && !mvcc_before(e->v.pos, head.pos))
-			err = mvcc_erase(m, &k);
+			err = mvcc_erase_head(m, e->key);
 		err = err ?: erase_event(m, e->v.pos, bytes);
 	}
 	return err ?: e->v.version == 1 ? 0 : erase_event(m, e->prev, bytes);
@@ -118,7 +121,7 @@ int mvcc_purge(struct mvcc *m, u32 events)
 			break;
 		meta->purged_rev = e.v.pos.rev;
 		meta->purged_index = e.v.pos.index + 1;
-		mvcc_count_work(m, MVCC_WRITE);
+		mvcc_count_work(m, MVCC_WRITE + mvcc_key_work(e.key.len));
 		err = purge_event(m, &e, &bytes);
 	}
 	return err;

@@ -37,6 +37,7 @@ struct poll {
 	u64 revision, batch;
 	struct mvcc_range range;
 
+	u64 last;		/* the last revision whose events in the range have all been written */
 	struct mvcc_pos end;	/* history position at which the reply ends */
 	bool found;		/* the reply has at least one event */
 	size_t omitted;		/* bytes of values left out, which the client fetches separately */
@@ -87,7 +88,7 @@ static int scan_events(struct mvcc *m, struct poll *p)
 		return ret;
 	while ((ret = pbft_pairs_next(&pairs, &key, &value)) > 0) {
 		ret = mvcc_decode_event(m, &key, &value, &e);
-		if (ret)
+		if (ret || e.v.pos.rev > p->last)
 			break;
 		if (!is_due(p, &e) && !due_end.rev)
 			due_end = e.v.pos;
@@ -123,7 +124,7 @@ static int scan_events(struct mvcc *m, struct poll *p)
  */
 static int is_unchanged(struct mvcc *m, const struct poll *p)
 {
-	u32 left = min_t(u64, m->revision - p->from.rev, m->budget) / 4;
+	u32 left = min_t(u64, p->last - p->from.rev, m->budget) / 4;
 	struct mvcc_version v;
 	struct pbft_slice key;
 	struct mvcc_walk w;
@@ -131,8 +132,8 @@ static int is_unchanged(struct mvcc *m, const struct poll *p)
 
 	if (ret)
 		return ret;
-	while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0 && left-- && mvcc_before(v.pos, p->from))
-		;
+	while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0 && left && mvcc_before(v.pos, p->from))
+		left -= min(left, w.work);
 	mvcc_walk_end(&w);
 	return ret < 0 ? ret : !ret;
 }
@@ -144,7 +145,7 @@ static int is_unchanged(struct mvcc *m, const struct poll *p)
  */
 static int skip_due_events(struct mvcc *m, struct poll *p)
 {
-	u64 low = p->from.rev, high = m->revision + 1;
+	u64 low = p->from.rev, high = p->last + 1;
 	struct mvcc_event e;
 
 	while (low < high) {
@@ -165,22 +166,22 @@ static int skip_due_events(struct mvcc *m, struct poll *p)
 
 static int fill_page(struct mvcc *m, struct poll *p)
 {
-	const bool shortcut = !p->from.index && p->from.rev + SHORTCUT_MIN <= m->revision;
+	const bool shortcut = !p->from.index && p->from.rev + SHORTCUT_MIN <= p->last;
 	const int quiet = shortcut ? is_unchanged(m, p) : 0;
 
-	p->end = (struct mvcc_pos){ m->revision + 1, 0 };
+	p->end = p->from.rev > p->last ? p->from : (struct mvcc_pos){ p->last + 1, 0 };
 	return quiet < 0 ? quiet : quiet ? skip_due_events(m, p) : scan_events(m, p);
 }
 
 /*
  * Make the watcher's request wait until a key in @range changes. Every event rewrites its key's
- * MVCC_HEAD record, so it suffices to wait for a change of those records.
+ * MVCC_HEAD record or link, so it suffices to wait for a change of those records.
  */
 static void wait_for_range(struct mvcc *m, const struct mvcc_range *range)
 {
 	struct mvcc_key low, high;
 
-	mvcc_key_bytes(mvcc_key(&low, MVCC_HEAD), range->key);
+	mvcc_key_bytes(mvcc_key(&low, MVCC_HEAD), mvcc_truncate(range->key, PBFT_MVCC_KEY_MAX));
 	if (mvcc_is_unbounded(range))
 		mvcc_key(&high, MVCC_HEAD + 1);
 	else if (range->end.len)
@@ -188,6 +189,27 @@ static void wait_for_range(struct mvcc *m, const struct mvcc_range *range)
 	else
 		mvcc_key_number(mvcc_key_bytes(mvcc_key(&high, MVCC_HEAD), range->key), 0, 1);
 	pbft_op_wait(m->op, low.b, low.len, high.b, high.len);
+}
+
+static bool overlaps(const struct mvcc_range *a, const struct mvcc_range *b)
+{
+	return mvcc_contains(a, b->key) || mvcc_contains(b, a->key);
+}
+
+/* Must the reply end before a large deletion, because that may yet write events in its range? */
+static bool awaits_deletion(const struct mvcc *m, const struct poll *p)
+{
+	return m->deletion.start.rev >= p->from.rev && overlaps(&p->range, &m->deletion.range);
+}
+
+static void wait_for_events(struct mvcc *m, const struct poll *p)
+{
+	const u8 deletion[] = { MVCC_DELETION, 0 };
+
+	if (p->last < m->revision)
+		pbft_op_wait(m->op, deletion, 1, deletion, 2);
+	else
+		wait_for_range(m, &p->range);
 }
 
 /*
@@ -222,7 +244,7 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 	p.from = mvcc_get_pos(r);
 	p.revision = mvcc_get(r, 8);
 	p.batch = mvcc_get(r, 8);
-	p.range = mvcc_get_range(r);
+	p.range = mvcc_get_range(r, PBFT_MVCC_KEY_MAX);
 	if (!mvcc_get_done(r) || !p.from.rev || p.flags & ~(PBFT_MVCC_PREV_KV | MVCC_NO_WAIT))
 		return PBFT_MVCC_MALFORMED;
 	op->immutable = true;
@@ -237,6 +259,7 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 		mvcc_put(m->out, resume, 8);
 	if (ret)
 		return ret;
+	p.last = awaits_deletion(m, &p) ? m->deletion.start.rev - 1 : m->revision;
 	m->out->len += 13;
 	ret = fill_page(m, &p);
 	mvcc_patch(m->out, start, p.end.rev, 8);
@@ -244,7 +267,7 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 	mvcc_patch(m->out, start + 12, p.more, 1);
 	mvcc_count_work(m, MVCC_PAGE_WORK - m->budget);
 	if (op->read && !p.found && !p.more && !(p.flags & MVCC_NO_WAIT))
-		wait_for_range(m, &p.range);
+		wait_for_events(m, &p);
 	return ret;
 }
 

@@ -42,6 +42,12 @@ int mvcc_decode_head(struct mvcc *m, const MDB_val *value, struct mvcc_version *
 	return mvcc_get_done(&r) ? 0 : mvcc_damaged(m);
 }
 
+/* Return how many bytes of its value an event holds. A record has no room for both maximums. */
+static u32 inline_bytes(struct pbft_slice key, u32 vlen)
+{
+	return mvcc_is_long(key) && key.len + vlen > MVCC_PIECE ? 0 : min_t(u32, vlen, MVCC_PIECE);
+}
+
 int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 		      struct mvcc_event *e)
 {
@@ -53,21 +59,11 @@ int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 	e->prev = mvcc_get_pos(&r);
 	e->jump = mvcc_get_pos(&r);
 	e->key = mvcc_get_string(&r);
-	e->piece = mvcc_get_bytes(&r, min_t(u32, e->v.vlen, MVCC_PIECE));
-	if (!mvcc_get_done(&r) || e->key.len > PBFT_MVCC_KEY_MAX ||
+	e->piece = mvcc_get_bytes(&r, inline_bytes(e->key, e->v.vlen));
+	if (!mvcc_get_done(&r) || e->key.len > PBFT_MVCC_LONG_KEY_MAX ||
 	    !mvcc_before(e->prev, e->v.pos) || !mvcc_before(e->jump, e->v.pos))
 		return mvcc_damaged(m);
 	return 0;
-}
-
-int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v)
-{
-	struct mvcc_key k;
-	MDB_val value;
-	const int err = mvcc_load(m, mvcc_key_bytes(mvcc_key(&k, MVCC_HEAD), key), &value);
-
-	*v = (struct mvcc_version){ 0 };
-	return err == -ENOENT ? 0 : err ?: mvcc_decode_head(m, &value, v);
 }
 
 int mvcc_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
@@ -127,9 +123,11 @@ int mvcc_piece(struct mvcc *m, struct mvcc_pos pos, u32 piece, struct pbft_slice
 
 	if (!piece) {
 		err = mvcc_event(m, pos, &e);
-		if (!err)
-			*out = e.piece;
-		return err;
+		if (err)
+			return err;
+		*out = e.piece;
+		if (e.piece.len || !e.v.vlen)
+			return 0;
 	}
 	err = mvcc_load(m, mvcc_key_number(mvcc_key_pos(&k, MVCC_VALUE_PIECE, pos), piece, 1), &v);
 	if (!err)
@@ -212,8 +210,9 @@ static int find_jump(struct mvcc *m, const struct mvcc_version *old, struct mvcc
 }
 
 static int store_event(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
-		       const struct mvcc_version *v, const u8 *value)
+		       const struct mvcc_version *v, const u8 *value, u64 batch)
 {
+	const u32 held = inline_bytes(key, v->vlen);
 	u8 record[EVENT_SIZE + PBFT_MVCC_KEY_MAX + MVCC_PIECE];
 	struct pbft_kv_writer w = { record, sizeof(record), 0 };
 	struct mvcc_pos jump;
@@ -221,27 +220,40 @@ static int store_event(struct mvcc *m, struct pbft_slice key, const struct mvcc_
 	int err = find_jump(m, old, &jump);
 
 	put_metadata(&w, v);
-	mvcc_put(&w, m->op->st->head.seq + 1, 8);
+	mvcc_put(&w, batch, 8);
 	mvcc_put_pos(&w, old->pos);
 	mvcc_put_pos(&w, jump);
 	mvcc_put_string(&w, key);
-	mvcc_put_bytes(&w, value, min_t(u32, v->vlen, MVCC_PIECE));
+	mvcc_put_bytes(&w, value, held);
 	err = err ?: mvcc_store(m, mvcc_key_pos(&k, MVCC_EVENT, v->pos), record, w.len);
-	for (u32 at = MVCC_PIECE; !err && at < v->vlen; at += MVCC_PIECE) {
+	for (u32 at = held; !err && at < v->vlen; at += MVCC_PIECE) {
 		mvcc_key_number(mvcc_key_pos(&k, MVCC_VALUE_PIECE, v->pos), at / MVCC_PIECE, 1);
 		err = mvcc_store(m, &k, value + at, min_t(u32, v->vlen - at, MVCC_PIECE));
 	}
 	return err;
 }
 
+static int store_version(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
+			 const struct mvcc_version *v, const struct pbft_slice *value, u64 batch)
+{
+	u8 head[12 + METADATA_SIZE];
+	struct pbft_kv_writer w = { head, sizeof(head), 0 };
+	int err;
+
+	mvcc_put_pos(&w, v->pos);
+	put_metadata(&w, v);
+	err = store_event(m, key, old, v, value ? value->data : NULL, batch) ?:
+	      mvcc_store_head(m, key, old, v, (struct pbft_slice){ head, w.len });
+	if (err)
+		return err;
+	mvcc_offer_write(m, key, v, value);
+	return mvcc_lease_move(m, key, old->lease, v->lease);
+}
+
 int mvcc_append(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
 		const struct pbft_slice *value, u64 lease)
 {
 	struct mvcc_version v = { .pos = m->next, .depth = old->depth + 1 };
-	u8 head[12 + METADATA_SIZE];
-	struct pbft_kv_writer w = { head, sizeof(head), 0 };
-	struct mvcc_key k;
-	int err;
 
 	if (value) {
 		v.create = old->create ?: v.pos.rev;
@@ -250,14 +262,16 @@ int mvcc_append(struct mvcc *m, struct pbft_slice key, const struct mvcc_version
 		v.vlen = value->len;
 	}
 	m->next.index++;
-	mvcc_put_pos(&w, v.pos);
-	put_metadata(&w, &v);
-	err = store_event(m, key, old, &v, value ? value->data : NULL) ?:
-	      mvcc_store(m, mvcc_key_bytes(mvcc_key(&k, MVCC_HEAD), key), head, w.len);
-	if (err)
-		return err;
-	mvcc_offer_write(m, key, &v, value);
-	return mvcc_lease_move(m, key, old->lease, v.lease);
+	return store_version(m, key, old, &v, value, m->op->st->head.seq + 1);
+}
+
+int mvcc_append_deferred(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old)
+{
+	struct mvcc_deletion *d = &m->deletion;
+	const struct mvcc_version v = { .pos = { d->start.rev, d->next++ }, .depth = old->depth + 1 };
+
+	mvcc_count_work(m, MVCC_DELETE + mvcc_key_work(key.len));
+	return store_version(m, key, old, &v, NULL, d->batch);
 }
 
 u64 mvcc_revision(const struct mvcc *m)

@@ -25,10 +25,12 @@ static int write_value(struct mvcc *m, const struct mvcc_version *v)
 	return mvcc_write_value(m, v, m->out);
 }
 
-static int get(struct mvcc *m, const struct mvcc_version *v)
+static int get(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *v)
 {
-	mvcc_put(m->out, v->version ? PBFT_KV_OK : PBFT_KV_NOT_FOUND, 1);
-	return v->version ? write_value(m, v) : 0;
+	const bool exists = mvcc_exists(m, key, v);
+
+	mvcc_put(m->out, exists ? PBFT_KV_OK : PBFT_KV_NOT_FOUND, 1);
+	return exists ? write_value(m, v) : 0;
 }
 
 static int put(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
@@ -87,11 +89,12 @@ static int list(struct mvcc *m, const struct pbft_kv_parsed *p)
 	mvcc_begin_list(m);
 	while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0) {
 		const bool plain = key.len <= PBFT_KV_KEY_MAX && v.vlen <= PBFT_KV_VALUE_MAX;
-		const int spent = mvcc_charge_work(m, MVCC_STEP) ?:
-				  mvcc_charge_v3(m, v.vlen ? MVCC_SEEK : 0);
+		const bool exists = mvcc_exists(m, key, &v);
+		const int spent = mvcc_charge_work(m, w.work) ?:
+				  mvcc_charge_v3(m, exists && v.vlen ? MVCC_SEEK : 0);
 
 		m->op->order = spent == MVCC_ORDER;
-		if (!spent && (!v.version || !mvcc_cmp(key, from)))
+		if (!spent && (!exists || !mvcc_cmp(key, from)))
 			continue;
 		if (spent || count == p->limit || !plain ||
 		    m->out->len + 8 + key.len + v.vlen > m->out->cap) {
@@ -111,10 +114,10 @@ static int list(struct mvcc *m, const struct pbft_kv_parsed *p)
 
 int mvcc_kv_execute(struct pbft_op *op)
 {
-	struct mvcc m = { .op = op, .out = &op->result };
 	struct pbft_kv_parsed p;
 	struct mvcc_version v;
 	struct pbft_slice key;
+	struct mvcc m;
 	u64 before;
 	int err;
 
@@ -126,15 +129,15 @@ int mvcc_kv_execute(struct pbft_op *op)
 	    (op->read && p.op != PBFT_KV_GET && p.op != PBFT_KV_LIST))
 		return pbft_service_kv.execute(&pbft_service_kv, op);
 	if (p.op == PBFT_KV_LIST)
-		return list(&m, &p);
+		return mvcc_init(&m, op) ?: list(&m, &p);
 	key = (struct pbft_slice){ p.key, p.klen };
 	/*
 	 * Answer a GET without mvcc_begin(), which reads the current revision. The result then
 	 * depends only on its key, and stays in the read cache when other keys are written.
 	 */
 	if (p.op == PBFT_KV_GET)
-		return mvcc_head(&m, key, &v) ?: get(&m, &v);
-	err = mvcc_begin(&m, op) ?: mvcc_head(&m, key, &v);
+		return mvcc_init(&m, op) ?: mvcc_head(&m, key, &v) ?: get(&m, key, &v);
+	err = mvcc_begin(&m, op) ?: mvcc_head_to_write(&m, key, &v);
 	if (err)
 		return err;
 	before = m.revision;

@@ -6,52 +6,54 @@
  * Deadlines are in ms of a replicated clock, which only ordered operations advance (clock.c). So if
  * a renewal races with the expiry, their order in the log decides the outcome.
  */
-#include "mvcc.h"
+#include "lease.h"
 #include "store/format.h"
 
 /* Each of the two passes of mvcc_expire_leases() stops after this many leases and keys. */
 #define EXPIRE_KEYS	1024
+#define GRANT_BYTES	48	/* the space that a new lease needs */
 
-struct lease {
-	u64 ttl;		/* seconds */
-	u64 deadline;
-	u64 keys;
-};
-
-#define LEASE_NUMBERS	(sizeof(struct lease) / sizeof(u64))
-
-static struct mvcc_key *key_of(struct mvcc_key *k, enum mvcc_record type, u64 id)
+static struct mvcc_key *deadline_key(struct mvcc_key *k, u64 id, const struct mvcc_lease *l)
 {
-	return mvcc_key_number(mvcc_key(k, type), id, 8);
+	return mvcc_key_number(mvcc_lease_key(k, MVCC_DEADLINE, l->deadline), id, 8);
 }
 
-static struct mvcc_key *deadline_key(struct mvcc_key *k, u64 id, const struct lease *l)
-{
-	return mvcc_key_number(key_of(k, MVCC_DEADLINE, l->deadline), id, 8);
-}
-
-static int load(struct mvcc *m, u64 id, struct lease *l)
+static int load(struct mvcc *m, u64 id, struct mvcc_lease *l)
 {
 	struct mvcc_key k;
-	const int err = mvcc_load_numbers(m, key_of(&k, MVCC_LEASE, id), (u64 *)l, LEASE_NUMBERS);
+	const int err = mvcc_load_numbers(m, mvcc_lease_key(&k, MVCC_LEASE, id), (u64 *)l,
+					  MVCC_LEASE_NUMBERS);
 
 	return err == -ENOENT ? PBFT_MVCC_LEASE_NOT_FOUND : err;
 }
 
-static int store(struct mvcc *m, u64 id, const struct lease *l)
+static int store(struct mvcc *m, u64 id, const struct mvcc_lease *l)
 {
 	struct mvcc_key k;
 
-	return mvcc_store_numbers(m, key_of(&k, MVCC_LEASE, id), (const u64 *)l, LEASE_NUMBERS);
+	return mvcc_store_numbers(m, mvcc_lease_key(&k, MVCC_LEASE, id), (const u64 *)l,
+				  MVCC_LEASE_NUMBERS - (l->role || l->key_work ? 0 : 2));
+}
+
+int mvcc_lease_find(struct mvcc *m, u64 id, struct mvcc_lease *l)
+{
+	return load(m, id, l);
+}
+
+/* Are the keys of the ended lease @id still being deleted? Its id is not free until then. */
+static bool is_ending(const struct mvcc *m, u64 id)
+{
+	return mvcc_is_deleting(m) && id && m->deletion.lease == id;
 }
 
 /* ---- attached keys ------------------------------------------------------------------ */
 
 int mvcc_lease_check(struct mvcc *m, u64 id)
 {
-	struct lease l;
+	const u64 most = m->v3 ? PBFT_MVCC_LEASE_KEYS_MAX : PBFT_MVCC_KEYS_MAX;
+	struct mvcc_lease l;
 
-	return load(m, id, &l) ?: l.keys < PBFT_MVCC_KEYS_MAX ? 0 : PBFT_MVCC_LEASE_FULL;
+	return mvcc_lease_find(m, id, &l) ?: l.keys < most ? 0 : PBFT_MVCC_LEASE_FULL;
 }
 
 /*
@@ -60,16 +62,16 @@ int mvcc_lease_check(struct mvcc *m, u64 id)
  */
 static int set_attached(struct mvcc *m, u64 id, struct pbft_slice key, bool attached)
 {
-	struct mvcc_key k;
-	struct lease l;
+	const s64 change = attached ? 1 : -1;
+	struct mvcc_lease l;
 	int ret = load(m, id, &l);
 
 	if (!ret) {
-		l.keys += attached ? 1 : -1;
+		l.keys += change;
+		l.key_work += change * mvcc_key_work(key.len);
 		ret = store(m, id, &l);
 	}
-	mvcc_key_bytes(key_of(&k, MVCC_ATTACHED, id), key);
-	return min(ret, 0) ?: attached ? mvcc_store(m, &k, "", 0) : mvcc_erase(m, &k);
+	return min(ret, 0) ?: mvcc_attached_set(m, id, key, attached);
 }
 
 int mvcc_lease_move(struct mvcc *m, struct pbft_slice key, u64 from, u64 to)
@@ -82,7 +84,7 @@ int mvcc_lease_move(struct mvcc *m, struct pbft_slice key, u64 from, u64 to)
 
 /* ---- granting and renewing -------------------------------------------------------------- */
 
-static void write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl)
+void mvcc_write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl)
 {
 	mvcc_put(m->out, m->revision, 8);
 	mvcc_put(m->out, id, 8);
@@ -95,12 +97,12 @@ static void write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl)
  * advances in steps, and the correct voters' estimates of the time may already be PBFT_TICK_LEAD
  * ahead of it. Add that much, so that the next step cannot expire the lease early.
  */
-static int start_ttl(struct mvcc *m, u64 id, struct lease *l)
+static int start_ttl(struct mvcc *m, u64 id, struct mvcc_lease *l)
 {
 	struct mvcc_key k;
 
 	l->deadline = m->meta.clock + l->ttl * 1000 + PBFT_TICK_LEAD;
-	write_lease(m, id, l->ttl, l->ttl);
+	mvcc_write_lease(m, id, l->ttl, l->ttl);
 	return store(m, id, l) ?: mvcc_store(m, deadline_key(&k, id, l), "", 0);
 }
 
@@ -110,11 +112,11 @@ static int start_ttl(struct mvcc *m, u64 id, struct lease *l)
  */
 static int choose_id(struct mvcc *m, u64 *id)
 {
-	struct lease l;
+	struct mvcc_lease l;
 	int ret;
 
 	*id = max(m->meta.last_lease, m->op->time & S64_MAX);
-	while (!(ret = load(m, ++*id, &l)))
+	while (!(ret = load(m, ++*id, &l)) || (ret > 0 && is_ending(m, *id)))
 		;
 	m->meta.last_lease = *id;
 	m->meta_changed = true;
@@ -125,20 +127,22 @@ int mvcc_op_grant(struct mvcc *m, struct mvcc_reader *r)
 {
 	u64 id = mvcc_get(r, 8);
 	const s64 ttl = mvcc_get(r, 8);
-	struct lease l;
+	struct mvcc_lease l;
 	int ret;
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
 	if (ttl > PBFT_MVCC_TTL_MAX)
 		return PBFT_MVCC_LEASE_TTL;
-	ret = mvcc_check_space(m, 2 * sizeof(l)) ?: id ? 0 : choose_id(m, &id);
+	if (is_ending(m, id))
+		return MVCC_BUSY;
+	ret = mvcc_check_space(m, GRANT_BYTES) ?: id ? 0 : choose_id(m, &id);
 	if (ret)
 		return ret;
 	ret = load(m, id, &l);
 	if (ret != PBFT_MVCC_LEASE_NOT_FOUND)
 		return ret ?: PBFT_MVCC_LEASE_EXISTS;
-	l = (struct lease){ .ttl = max_t(s64, ttl, PBFT_MVCC_TTL_MIN) };
+	l = (struct mvcc_lease){ .ttl = max_t(s64, ttl, PBFT_MVCC_TTL_MIN) };
 	return start_ttl(m, id, &l);
 }
 
@@ -146,55 +150,82 @@ int mvcc_op_renew(struct mvcc *m, struct mvcc_reader *r)
 {
 	const u64 id = mvcc_get(r, 8);
 	struct mvcc_key k;
-	struct lease l;
+	struct mvcc_lease l;
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
-	return load(m, id, &l) ?: mvcc_erase(m, deadline_key(&k, id, &l)) ?: start_ttl(m, id, &l);
+	return mvcc_lease_find(m, id, &l) ?: mvcc_erase(m, deadline_key(&k, id, &l)) ?:
+	       start_ttl(m, id, &l);
 }
 
 /* ---- revocation and expiry ----------------------------------------------------------------- */
 
 /*
- * Delete the lease @id, and then all its keys in key order, as a single revision.
- *
  * A scan steps over each record that was deleted since the last commit. So here and in
  * mvcc_expire_leases(), each scan starts where the previous one ended, and none is made in vain.
  */
-static int end_lease(struct mvcc *m, u64 id, const struct lease *l)
+static int delete_keys(struct mvcc *m, u64 id, u64 count)
 {
-	u8 buf[PBFT_MVCC_KEY_MAX];
+	struct pbft_slice from = { "", 0 }, key;
+	u8 buf[MVCC_BOUND_MAX];
 	struct mvcc_version old;
-	struct mvcc_key k;
-	MDB_val key, value;
-	u32 prefix;
-	int err = mvcc_erase(m, key_of(&k, MVCC_LEASE, id)) ?: mvcc_erase(m, deadline_key(&k, id, l));
+	int err = 0;
 
-	key_of(&k, MVCC_ATTACHED, id);
-	prefix = k.len;
-	for (u64 left = l->keys; !err && left && !(err = mvcc_first(m, &k, prefix, &key, &value));
-	     left--) {
-		const struct pbft_slice name = { buf, key.mv_size - prefix };
-
-		memcpy(buf, (u8 *)key.mv_data + prefix, min(name.len, sizeof(buf)));
-		err = name.len > sizeof(buf) ? mvcc_damaged(m) : mvcc_head(m, name, &old);
-		err = err ?: old.lease == id ? mvcc_append(m, name, &old, NULL, 0) : mvcc_damaged(m);
-		if (!err)
-			mvcc_key_bytes(key_of(&k, MVCC_ATTACHED, id), name);
+	while (!err && count--) {
+		err = mvcc_attached_take(m, id, &from, buf, &key) ?: mvcc_head_to_write(m, key, &old);
+		if (!err && old.version)
+			err = old.lease == id ? mvcc_append(m, key, &old, NULL, 0) : mvcc_damaged(m);
 	}
+	return err;
+}
+
+static int defer_keys(struct mvcc *m, u64 id, u64 count)
+{
+	struct pbft_slice from = { "", 0 }, first;
+	struct mvcc_lease_span span;
+	u8 buf[MVCC_BOUND_MAX];
+
+	return mvcc_attached_span(m, id, &span) ?: mvcc_attached_take(m, id, &from, buf, &first) ?:
+	       mvcc_deletion_begin(m, &span.range, id, count, first);
+}
+
+static bool is_large(const struct mvcc *m, const struct mvcc_lease *l)
+{
+	return mvcc_is_large_deletion(m, l->keys * MVCC_DELETE + l->key_work);
+}
+
+/* Return the work that end_lease() does for the keys of @l. */
+static u32 work_to_end(const struct mvcc *m, const struct mvcc_lease *l)
+{
+	return is_large(m, l) ? MVCC_DELETE : l->keys * MVCC_DELETE + l->key_work;
+}
+
+/*
+ * Delete the lease @id and all its keys, as a single revision. A large lease has to wait while
+ * another large deletion is unfinished.
+ */
+static int end_lease(struct mvcc *m, u64 id, const struct mvcc_lease *l)
+{
+	struct mvcc_key k;
+	int err;
+
+	if (is_large(m, l) && mvcc_is_deleting(m))
+		return MVCC_BUSY;
+	err = mvcc_erase(m, mvcc_lease_key(&k, MVCC_LEASE, id)) ?: mvcc_erase(m, deadline_key(&k, id, l)) ?:
+	      is_large(m, l) ? defer_keys(m, id, l->keys) : delete_keys(m, id, l->keys);
 	mvcc_commit(m);
-	return err == -ENOENT ? 0 : err;
+	return err;
 }
 
 int mvcc_op_revoke(struct mvcc *m, struct mvcc_reader *r)
 {
 	const u64 id = mvcc_get(r, 8);
-	struct lease l;
+	struct mvcc_lease l;
 	int ret;
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
-	ret = load(m, id, &l) ?: mvcc_charge_work(m, l.keys * (MVCC_WRITE + MVCC_SEEK)) ?:
+	ret = mvcc_lease_find(m, id, &l) ?: mvcc_charge_work(m, work_to_end(m, &l)) ?:
 	      end_lease(m, id, &l);
 	if (!ret)
 		mvcc_put(m->out, m->revision, 8);
@@ -208,13 +239,13 @@ int mvcc_op_revoke(struct mvcc *m, struct mvcc_reader *r)
 static int expire(struct mvcc *m, const MDB_val *key, struct mvcc_key *k, u64 *done)
 {
 	const u64 id = mvcc_number_at(key, 9, 8);
-	struct lease l;
+	struct mvcc_lease l;
 	const int ret = load(m, id, &l) ?: end_lease(m, id, &l);
 
 	deadline_key(k, id, &l);
-	*done += 1 + l.keys;
-	mvcc_count_work(m, (1 + l.keys) * (MVCC_WRITE + MVCC_SEEK));
-	return ret > 0 ? mvcc_damaged(m) : ret;
+	*done += 1 + work_to_end(m, &l) / MVCC_DELETE;
+	mvcc_count_work(m, MVCC_DELETE + work_to_end(m, &l));
+	return ret == MVCC_BUSY ? 0 : ret > 0 ? mvcc_damaged(m) : ret;
 }
 
 /*
@@ -230,7 +261,7 @@ static int sweep(struct mvcc *m, u64 oldest, u64 share, u64 *done)
 
 	while (!err && *done < EXPIRE_KEYS) {
 		if (!left)
-			key_of(&k, MVCC_DEADLINE, deadline);
+			mvcc_lease_key(&k, MVCC_DEADLINE, deadline);
 		err = pbft_op_key_before(m->op, k.b, k.len, &key);
 		if (err || mvcc_number_at(&key, 1, 8) <= oldest)
 			break;
@@ -277,60 +308,7 @@ int mvcc_expire_leases(struct mvcc *m)
 		err = expire(m, &key, &k, &done);
 		if (err)
 			break;
+		mvcc_key_number(&k, 0, 1);	/* step past a lease that has to wait */
 	}
 	return err == -ENOENT ? 0 : err;
-}
-
-/* ---- listing ------------------------------------------------------------------------------- */
-
-/*
- * Append to the result a list of record keys, preceded by a flag that is set if not all of them
- * fit. List the keys at or after @from that share its first @prefix bytes, and omit those bytes.
- */
-static int write_keys(struct mvcc *m, const struct mvcc_key *from, u32 prefix)
-{
-	const size_t start = m->out->len;
-	struct pbft_pairs pairs;
-	MDB_val k, v;
-	int ret = mvcc_scan(m, &pairs, from, prefix);
-
-	if (ret)
-		return ret;
-	mvcc_put(m->out, false, 1);
-	while ((ret = pbft_pairs_next(&pairs, &k, &v)) > 0 &&
-	       m->out->len + 4 + k.mv_size <= m->out->cap &&
-	       (m->op->read || !mvcc_charge_v3(m, MVCC_STEP)))
-		mvcc_put_string(m->out, (struct pbft_slice){ (u8 *)k.mv_data + prefix,
-							     k.mv_size - prefix });
-	mvcc_patch(m->out, start, ret > 0, 1);
-	pbft_pairs_end(&pairs);
-	return min(ret, 0);
-}
-
-int mvcc_op_lease(struct mvcc *m, struct mvcc_reader *r)
-{
-	const u64 id = mvcc_get(r, 8), flags = mvcc_get(r, 1), now = m->meta.clock + PBFT_TICK_LEAD;
-	const struct pbft_slice from = mvcc_get_string(r);
-	struct mvcc_key k;
-	struct lease l;
-	int ret;
-
-	if (!mvcc_get_done(r) || flags & ~PBFT_MVCC_KEYS_ONLY || from.len > MVCC_BOUND_MAX)
-		return PBFT_MVCC_MALFORMED;
-	ret = load(m, id, &l);
-	if (ret < 0)
-		return ret;
-	write_lease(m, id, ret ? -1 : (s64)(l.deadline - min(l.deadline, now)) / 1000, l.ttl);
-	return flags ? write_keys(m, mvcc_key_bytes(key_of(&k, MVCC_ATTACHED, id), from), 9) : 0;
-}
-
-int mvcc_op_leases(struct mvcc *m, struct mvcc_reader *r)
-{
-	const struct pbft_slice from = mvcc_get_string(r);
-	struct mvcc_key k;
-
-	if (!mvcc_get_done(r) || from.len > sizeof(u64) + 1)
-		return PBFT_MVCC_MALFORMED;
-	mvcc_put(m->out, m->revision, 8);
-	return write_keys(m, mvcc_key_bytes(mvcc_key(&k, MVCC_LEASE), from), 1);
 }

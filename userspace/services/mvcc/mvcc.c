@@ -36,15 +36,20 @@ static int dispatch(struct mvcc *m, struct mvcc_reader *r)
 int mvcc_execute(const struct pbft_service_ops *s, struct pbft_op *op)
 {
 	struct mvcc_reader r = { op->data, op->len, false };
+	const u8 magic = mvcc_get(&r, 1);
 	struct mvcc m;
 	u64 revision;
 	int ret;
 
-	if (mvcc_get(&r, 1) != MVCC_MAGIC)
+	if (magic != MVCC_MAGIC && magic != MVCC_MAGIC_LONG)
 		return mvcc_kv_execute(op);
 	ret = mvcc_begin(&m, op);
 	if (ret)
 		return ret;
+	if (magic == MVCC_MAGIC_LONG && !m.v3)
+		return mvcc_kv_execute(op);
+	if (magic == MVCC_MAGIC_LONG)
+		m.key_max = PBFT_MVCC_LONG_KEY_MAX;
 	revision = m.revision;
 	mvcc_put(m.out, MVCC_MAGIC, 1);
 	mvcc_put(m.out, 0, 1);

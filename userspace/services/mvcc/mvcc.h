@@ -24,13 +24,16 @@ extern const struct pbft_service_ops pbft_service_mvcc;
  */
 enum mvcc_record {
 	MVCC_ATTACHED = 'A',	/* followed by a lease id and a key attached to that lease */
+	MVCC_ATTACHED_LONG = 'B',	/* the same for a long key: see attached.c */
 	MVCC_RETENTION = 'C',	/* the voters' votes for automatic compaction */
 	MVCC_DEADLINE = 'D',	/* followed by a deadline and the id of a lease that expires then */
 	MVCC_EVENT = 'E',	/* followed by the event's position in the history */
 	MVCC_HEAD = 'K',	/* followed by a user's key; describes its newest version */
 	MVCC_LEASE = 'L',	/* followed by the lease id */
 	MVCC_META = 'M',
+	MVCC_NODE = 'N',	/* continues MVCC_HEAD for long keys: see heads.c */
 	MVCC_UPLOAD_PIECE = 'P',	/* followed by client id, upload slot and piece number */
+	MVCC_DELETION = 'R',	/* the large deletion whose events are still being written */
 	MVCC_TICKS = 'T',
 	/* followed by client id and upload slot; describes a request sent in pieces */
 	MVCC_UPLOAD = 'U',
@@ -63,10 +66,23 @@ struct mvcc_meta {
 	u64 restored;
 };
 
+/* A large deletion whose events are still being written (large_deletion.c). */
+struct mvcc_deletion {
+	struct mvcc_pos start;	/* of its first event; the revision is 0 if there is no deletion */
+	u32 next, end;		/* the indexes in that revision that its remaining events get */
+	u64 batch;
+	u64 lease;		/* if not 0, only the keys of this lease are deleted */
+	struct mvcc_range range;
+	struct pbft_slice from;	/* where the next tick continues */
+	u8 bytes[3][MVCC_BOUND_MAX];	/* the data of @range and @from */
+};
+
 /* One operation that is being executed. */
 struct mvcc {
 	struct pbft_op *op;
 	struct pbft_kv_writer *out;
+	bool v3;		/* the rules of cluster version 3 apply */
+	u32 key_max;		/* the longest key that this operation can name */
 	struct mvcc_meta meta;
 	bool meta_changed;
 	u64 restored;		/* how often the state has been restored from a snapshot */
@@ -82,6 +98,7 @@ struct mvcc {
 	 */
 	u32 budget;
 	u32 deleted;		/* keys deleted by the current request */
+	struct mvcc_deletion deletion;	/* last, because it is too large to clear each time */
 };
 
 /* The costs that count against a request's work limit. One unit of work is about 50 ns. */
@@ -90,6 +107,13 @@ struct mvcc {
 #define MVCC_WRITE	32	/* cost of writing an event */
 #define MVCC_SMALL_WORK	512	/* work units of a request once the budget is spent */
 #define MVCC_PAGE_WORK	16384	/* work units that an operation may spend on scanning */
+#define MVCC_DELETE	(MVCC_SEEK + MVCC_WRITE)	/* cost of finding and deleting a key */
+
+/* Return what the write of a key of @len bytes costs beyond MVCC_WRITE. */
+static inline u32 mvcc_key_work(size_t len)
+{
+	return len > PBFT_MVCC_KEY_MAX ? len / 8 : 0;
+}
 
 /* ---- records (record.c) ------------------------------------------------------------ */
 
@@ -114,6 +138,7 @@ int mvcc_erase(struct mvcc *m, const struct mvcc_key *k);
 /* Like mvcc_load() and mvcc_store(), for a record of @count numbers. */
 int mvcc_load_numbers(struct mvcc *m, const struct mvcc_key *k, u64 *number, u32 count);
 int mvcc_store_numbers(struct mvcc *m, const struct mvcc_key *k, const u64 *number, u32 count);
+void mvcc_decode_numbers(const MDB_val *value, u64 *number, u32 count);
 /*
  * Iterate over the records whose keys are at or after @k and begin with the first @prefix bytes of
  * @k. @k must stay valid during the iteration.
@@ -123,9 +148,11 @@ int mvcc_scan(struct mvcc *m, struct pbft_pairs *p, const struct mvcc_key *k, u3
 int mvcc_first(struct mvcc *m, const struct mvcc_key *k, u32 prefix, MDB_val *key, MDB_val *value);
 int mvcc_damaged(struct mvcc *m);
 
+/* Prepare @m for reading the current keys. */
+int mvcc_init(struct mvcc *m, struct pbft_op *op);
 /*
- * mvcc_begin() loads the metadata and the current revision for @op. mvcc_end() stores the metadata
- * if it has changed.
+ * mvcc_begin() also loads the metadata and the current revision for @op. mvcc_end() stores the
+ * metadata if it has changed.
  */
 int mvcc_begin(struct mvcc *m, struct pbft_op *op);
 int mvcc_end(struct mvcc *m);
@@ -145,6 +172,10 @@ void mvcc_begin_list(struct mvcc *m);
 int mvcc_charge_work(struct mvcc *m, u32 work);
 /* The same, for work that is free in a batch before cluster version 3. */
 int mvcc_charge_v3(struct mvcc *m, u32 work);
+/* Must a deletion that takes @work units leave its events to later ticks? */
+bool mvcc_is_large_deletion(const struct mvcc *m, u64 work);
+/* Has a tick that has spent @work units on such events done its share? */
+bool mvcc_tick_has_written(u64 work);
 
 /* Count @work that has a bound of its own, and so is never refused. */
 static inline void mvcc_count_work(struct mvcc *m, u64 work)
@@ -174,14 +205,14 @@ struct mvcc_event {
 	 * Revision 0 means that there is none.
 	 */
 	struct mvcc_pos prev, jump;
-	struct pbft_slice key, piece;	/* @piece holds the first MVCC_PIECE bytes of the value */
+	struct pbft_slice key;
+	/* The first MVCC_PIECE bytes of the value, or none if a long key leaves no room for them. */
+	struct pbft_slice piece;
 };
 
 int mvcc_decode_head(struct mvcc *m, const MDB_val *value, struct mvcc_version *v);
 int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 		      struct mvcc_event *e);
-/* Get the newest version of @key. */
-int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v);
 /*
  * Read the event at @pos, the first event at or after @pos, or one piece of an event's value. Each
  * returns 0, -ENOENT or a fatal -errno.
@@ -200,6 +231,8 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
  */
 int mvcc_append(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
 		const struct pbft_slice *value, u64 lease);
+/* Like mvcc_append(), for the next event of m->deletion. */
+int mvcc_append_deferred(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old);
 /* Complete the current revision. Do nothing if no event was appended since the last call. */
 void mvcc_commit(struct mvcc *m);
 /* Return the current revision. It includes writes that still await mvcc_commit(). */
@@ -211,7 +244,19 @@ u64 mvcc_revision(const struct mvcc *m);
  */
 int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume);
 
-/* ---- ranges (range.c) ----------------------------------------------------------------- */
+/* ---- the newest version of each key (heads.c) ----------------------------------------- */
+
+#define MVCC_LEVELS	9	/* the longest key is split into this many parts */
+
+/* Get the newest stored version of @key. mvcc_exists() tells whether it is still current. */
+int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v);
+/* Replace the head @old of @key by @v, which is encoded in @record. */
+int mvcc_store_head(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
+		    const struct mvcc_version *v, struct pbft_slice record);
+/* Remove the head of the deleted key @key, which may point into the state. */
+int mvcc_erase_head(struct mvcc *m, struct pbft_slice key);
+/* Refuse @range if its client may have truncated a bound, and that would select other keys. */
+int mvcc_check_truncation(struct mvcc *m, const struct mvcc_range *range);
 
 /* Iterates over the keys of a range that have a history, including deleted ones. */
 struct mvcc_walk {
@@ -219,6 +264,16 @@ struct mvcc_walk {
 	struct mvcc_key from;
 	struct mvcc_range range;
 	bool ended;
+	u32 work;		/* what the last step has cost */
+	/*
+	 * If the caller sets @passes, one step may pass over several long keys. It then looks like a
+	 * step to a deleted key, and @passed says how many of them exist.
+	 */
+	enum { MVCC_PASS_NONE, MVCC_PASS_DELETED, MVCC_PASS_ANY } passes;
+	u64 passed;
+	u32 level;
+	struct mvcc_pos node[MVCC_LEVELS];
+	u8 key[PBFT_MVCC_LONG_KEY_MAX];
 };
 
 int mvcc_walk_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range);
@@ -226,6 +281,54 @@ int mvcc_walk_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range
 int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 		   struct mvcc_version *v);
 void mvcc_walk_end(struct mvcc_walk *w);
+
+/* ---- deletions (delete.c, large_deletion.c) -------------------------------------------------- */
+
+/* Delete the keys of @range, and add their number to m->deleted. */
+int mvcc_delete_range(struct mvcc *m, const struct mvcc_range *range);
+
+static inline bool mvcc_is_deleting(const struct mvcc *m)
+{
+	return m->deletion.start.rev;
+}
+
+/* Has m->deletion deleted @key, whose head is @v, without having written the event yet? */
+static inline bool mvcc_is_covered(const struct mvcc *m, struct pbft_slice key,
+				   const struct mvcc_version *v)
+{
+	const struct mvcc_deletion *d = &m->deletion;
+
+	return mvcc_is_deleting(m) && v->version && mvcc_before(v->pos, d->start) &&
+	       (d->lease ? v->lease == d->lease : mvcc_contains(&d->range, key));
+}
+
+static inline bool mvcc_exists(const struct mvcc *m, struct pbft_slice key,
+			       const struct mvcc_version *v)
+{
+	return v->version && !mvcc_is_covered(m, key, v);
+}
+
+int mvcc_deletion_load(struct mvcc *m);
+/*
+ * Delete the @count keys of @range, or if @lease is not 0, those of that lease. The first of them is
+ * @first. No other large deletion may be unfinished.
+ */
+int mvcc_deletion_begin(struct mvcc *m, const struct mvcc_range *range, u64 lease, u32 count,
+			struct pbft_slice first);
+/* Write one tick's share of the remaining events. */
+int mvcc_deletion_continue(struct mvcc *m);
+/* Like mvcc_head(), before a write of @key. If the key is covered, write its deletion first. */
+int mvcc_head_to_write(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v);
+
+/* Copy @key to @buf, which holds MVCC_BOUND_MAX bytes, and return the key that follows it. */
+static inline struct pbft_slice mvcc_step_past(struct pbft_slice *key, u8 *buf)
+{
+	key->data = memmove(buf, key->data, key->len);
+	buf[key->len] = 0;
+	return (struct pbft_slice){ buf, key->len + 1 };
+}
+
+/* ---- ranges (range.c) ----------------------------------------------------------------- */
 
 #define MVCC_VERSION_SIZE	48	/* bytes of an encoded version, without its key and value */
 
@@ -271,10 +374,10 @@ struct mvcc_entry {
 
 struct mvcc_requests {
 	struct mvcc_entry entry[PBFT_MVCC_ENTRIES_MAX];
-	u32 count;
+	u32 count, key_max;
 };
 
-int mvcc_parse(struct mvcc_requests *rq, struct mvcc_reader *r);
+int mvcc_parse(struct mvcc_requests *rq, struct mvcc_reader *r, u32 key_max);
 /*
  * Refuse the transaction at @index if one execution of it could put a key twice, or both put and
  * delete it.

@@ -33,7 +33,7 @@ static int parse_compare(struct mvcc_requests *rq, struct mvcc_reader *r, u32 de
 	e->type = MVCC_COMPARE;
 	e->field = mvcc_get(r, 1);
 	e->relation = mvcc_get(r, 1);
-	e->range = mvcc_get_range(r);
+	e->range = mvcc_get_range(r, rq->key_max);
 	if (e->field == PBFT_MVCC_VALUE)
 		e->value = mvcc_get_string(r);
 	else
@@ -44,12 +44,12 @@ static int parse_compare(struct mvcc_requests *rq, struct mvcc_reader *r, u32 de
 	return check_key(e, r, 0);
 }
 
-static int parse_put(struct mvcc_entry *e, struct mvcc_reader *r)
+static int parse_put(struct mvcc_entry *e, struct mvcc_reader *r, u32 key_max)
 {
 	e->range = (struct mvcc_range){ mvcc_get_string(r), { "", 0 } };
 	e->value = mvcc_get_string(r);
 	e->number = mvcc_get(r, 8);
-	if (e->range.key.len > PBFT_MVCC_KEY_MAX)
+	if (e->range.key.len > key_max)
 		return PBFT_MVCC_LONG_KEY;
 	if (e->value.len > PBFT_MVCC_VALUE_MAX)
 		return PBFT_MVCC_TOO_LARGE;
@@ -80,14 +80,14 @@ static int parse_request(struct mvcc_requests *rq, struct mvcc_reader *r, u32 de
 	e->flags = mvcc_get(r, 1);
 	switch (e->type) {
 	case PBFT_MVCC_RANGE:
-		e->range = mvcc_get_range(r);
+		e->range = mvcc_get_range(r, rq->key_max);
 		e->number = mvcc_get(r, 8);
 		e->limit = mvcc_get(r, 4);
 		return check_key(e, r, MVCC_RANGE_FLAGS);
 	case PBFT_MVCC_PUT:
-		return parse_put(e, r);
+		return parse_put(e, r, rq->key_max);
 	case PBFT_MVCC_DELETE:
-		e->range = mvcc_get_range(r);
+		e->range = mvcc_get_range(r, rq->key_max);
 		return check_key(e, r, PBFT_MVCC_PREV_KV);
 	case PBFT_MVCC_TXN:
 		ret = e->flags ? PBFT_MVCC_MALFORMED : parse_list(rq, r, depth + 1, parse_compare);
@@ -102,11 +102,12 @@ static int parse_request(struct mvcc_requests *rq, struct mvcc_reader *r, u32 de
 	}
 }
 
-int mvcc_parse(struct mvcc_requests *rq, struct mvcc_reader *r)
+int mvcc_parse(struct mvcc_requests *rq, struct mvcc_reader *r, u32 key_max)
 {
 	int ret = 0;
 
 	rq->count = 0;
+	rq->key_max = key_max;
 	for (u32 packed = 0; !ret && (r->left || !packed); packed++)
 		ret = packed == MVCC_PACK_MAX ? PBFT_MVCC_TOO_MANY_OPS : parse_request(rq, r, 0);
 	return ret;

@@ -11,50 +11,11 @@
  * listed.
  */
 #define PAGE_HEAD	9
-#define PAGE_TAIL	(4 + PBFT_MVCC_KEY_MAX)	/* room for the key at which the next page starts */
 /*
  * If a value above this size does not fit in the reply, its key is listed without it and the client
  * fetches the value separately. A smaller value that does not fit starts the next page.
  */
 #define SMALL_VALUE	(16 * 1024)
-
-int mvcc_walk_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range)
-{
-	w->range = *range;
-	w->ended = false;
-	w->pairs.scan.cur = NULL;
-	mvcc_key_bytes(mvcc_key(&w->from, MVCC_HEAD), range->key);
-	return range->end.len ? mvcc_scan(m, &w->pairs, &w->from, 1) : 0;
-}
-
-int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
-		   struct mvcc_version *v)
-{
-	MDB_val k, value;
-	int ret;
-
-	if (w->ended)
-		return 0;
-	if (!w->pairs.scan.cur) {
-		w->ended = true;
-		*key = w->range.key;
-		return mvcc_head(m, *key, v) ?: v->depth > 0;
-	}
-	ret = pbft_pairs_next(&w->pairs, &k, &value);
-	if (ret <= 0)
-		return ret;
-	*key = (struct pbft_slice){ (u8 *)k.mv_data + 1, k.mv_size - 1 };
-	if (key->len > PBFT_MVCC_KEY_MAX)
-		return mvcc_damaged(m);
-	w->ended = mvcc_is_past(&w->range, *key);
-	return w->ended ? 0 : mvcc_decode_head(m, &value, v) ?: 1;
-}
-
-void mvcc_walk_end(struct mvcc_walk *w)
-{
-	if (w->pairs.scan.cur)
-		pbft_pairs_end(&w->pairs);
-}
 
 void mvcc_put_version(struct pbft_kv_writer *w, struct pbft_slice key, const struct mvcc_version *v,
 		      bool with_value)
@@ -79,7 +40,7 @@ struct page {
 	const struct mvcc_query *q;
 	size_t end;		/* offset in the result up to which versions may be written */
 	u32 counted, listed;
-	struct mvcc_walk walk;
+	struct mvcc_walk *walk;
 };
 
 /* Add @key to the page of results. Return 1, 0 if it belongs to the next page, or -errno. */
@@ -91,7 +52,9 @@ static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct
 
 	if (!m->budget)
 		return 0;
-	m->budget -= MVCC_STEP;
+	m->budget -= min(m->budget, p->walk->work);
+	if (mvcc_is_covered(m, key, v) && mvcc_before(m->deletion.start, p->q->at))
+		return 1;
 	err = mvcc_rewind(m, v, p->q->at);
 	if (err || !v->version)
 		return err ?: 1;
@@ -105,14 +68,17 @@ static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct
 	}
 	p->counted++;
 	/* If no count is wanted, stop one key past the limit, which shows that more keys exist. */
-	p->walk.ended |= p->q->flags & PBFT_MVCC_NO_COUNT && p->counted > p->listed;
+	p->walk->ended |= p->q->flags & PBFT_MVCC_NO_COUNT && p->counted > p->listed;
 	return err ?: 1;
 }
 
 int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
 {
 	const size_t start = m->out->len;
-	struct page p = { .q = q, .end = m->out->cap - reserve - PAGE_TAIL };
+	/* Leave room for the key at which the next page starts. */
+	const size_t tail = 4 + (m->v3 && q->range.end.len ? PBFT_MVCC_LONG_KEY_MAX : m->key_max);
+	struct mvcc_walk walk;
+	struct page p = { .q = q, .end = m->out->cap - reserve - tail, .walk = &walk };
 	const u32 budget = m->budget;
 	struct mvcc_version v;
 	struct pbft_slice key;
@@ -122,17 +88,17 @@ int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
 		mvcc_put(m->out, MVCC_PAGE_UNREAD, 1);
 		return 0;
 	}
-	ret = mvcc_walk_start(m, &p.walk, &q->range);
+	ret = mvcc_walk_start(m, &walk, &q->range);
 	if (ret)
 		return ret;
 	m->out->len += PAGE_HEAD;
 	do {
-		more = mvcc_walk_next(m, &p.walk, &key, &v);
+		more = mvcc_walk_next(m, &walk, &key, &v);
 		ret = more > 0 ? add_key(m, &p, key, &v) : 0;
 	} while (ret > 0);
 	if (more > 0)
 		mvcc_put_string(m->out, key);
-	mvcc_walk_end(&p.walk);
+	mvcc_walk_end(&walk);
 	mvcc_patch(m->out, start, more ? MVCC_PAGE_MORE : MVCC_PAGE_LAST, 1);
 	mvcc_patch(m->out, start + 1, p.counted, 4);
 	mvcc_patch(m->out, start + 5, p.listed, 4);
@@ -160,12 +126,13 @@ int mvcc_op_page(struct mvcc *m, struct mvcc_reader *r)
 	q.at = mvcc_get_pos(r);
 	q.flags = mvcc_get(r, 1);
 	q.limit = mvcc_get(r, 4);
-	q.range = mvcc_get_range(r);
+	q.range = mvcc_get_range(r, m->key_max);
 	if (!mvcc_get_done(r) || q.flags & ~MVCC_RANGE_FLAGS)
 		return PBFT_MVCC_MALFORMED;
 	if (q.at.rev < m->meta.released)
 		return PBFT_MVCC_COMPACTED;
-	return check_reached(m, q.at) ?: mvcc_write_page(m, &q, 0);
+	return check_reached(m, q.at) ?: mvcc_check_truncation(m, &q.range) ?:
+	       mvcc_write_page(m, &q, 0);
 }
 
 int mvcc_op_value(struct mvcc *m, struct mvcc_reader *r)

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Access to the records of the service mvcc. */
 #include "mvcc.h"
+#include "store/format.h"
 #include "store/origin.h"
 
 #define META_NUMBERS	(sizeof(struct mvcc_meta) / sizeof(u64))
 #define NUMBERS_MAX	(1 + PBFT_N_MAX)
+#define YEAR_2025	1735689600000000000ull	/* in ns since 1970 */
 
 _Static_assert(1 + 8 + PBFT_MVCC_KEY_MAX <= PBFT_STATE_KEY_MAX, "a lease and a key form a key");
 
@@ -68,18 +70,21 @@ int mvcc_erase(struct mvcc *m, const struct mvcc_key *k)
 	return ret == -ENOENT ? 0 : min(ret, 0);
 }
 
-/*
- * Load the record at @k as @count numbers. If it is shorter, the missing numbers are zero, so that
- * a later release can append numbers to a record.
- */
-int mvcc_load_numbers(struct mvcc *m, const struct mvcc_key *k, u64 *number, u32 count)
+/* Missing numbers are zero, so that a later release can append numbers to a record. */
+void mvcc_decode_numbers(const MDB_val *value, u64 *number, u32 count)
 {
-	MDB_val v = { 0 };
-	const int err = mvcc_load(m, k, &v);
-	struct mvcc_reader r = { v.mv_data, err ? 0 : v.mv_size, false };
+	struct mvcc_reader r = { value->mv_data, value->mv_size, false };
 
 	for (u32 i = 0; i < count; i++)
 		number[i] = mvcc_get(&r, 8);
+}
+
+int mvcc_load_numbers(struct mvcc *m, const struct mvcc_key *k, u64 *number, u32 count)
+{
+	MDB_val v;
+	const int err = mvcc_load(m, k, &v);
+
+	mvcc_decode_numbers(err ? &(MDB_val){ 0 } : &v, number, count);
 	return err;
 }
 
@@ -112,6 +117,32 @@ int mvcc_first(struct mvcc *m, const struct mvcc_key *k, u32 prefix, MDB_val *ke
 	return ret > 0 ? 0 : ret ?: -ENOENT;
 }
 
+/* The budget knows the cluster version only once this process has begun a batch under it. */
+int mvcc_init(struct mvcc *m, struct pbft_op *op)
+{
+	const bool enforced = pbft_op_budget(op)->enforced;
+	u32 version = 0;
+	const int err = op->read && !enforced ? pbft_store_enabled_version(op->st, NULL, &version) : 0;
+
+	memset(m, 0, offsetof(struct mvcc, deletion));
+	m->op = op;
+	m->out = &op->result;
+	m->v3 = enforced || version >= 3;
+	m->key_max = PBFT_MVCC_KEY_MAX;
+	m->revision = 1;
+	m->budget = MVCC_PAGE_WORK;
+	return err ?: mvcc_deletion_load(m);
+}
+
+/*
+ * Return the current time as a revision. Lua keeps 14 digits, and units of 10 us since 2025 stay
+ * within those until 2056.
+ */
+static u64 revision_of_time(const struct mvcc *m)
+{
+	return m->v3 ? (max_t(u64, m->op->time, YEAR_2025) - YEAR_2025) / 10000 : m->op->time / 1000;
+}
+
 /*
  * Prepare @m for executing @op. The current revision is derived from the last event, which is never
  * purged, so that a put need not write a revision counter.
@@ -122,11 +153,10 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 	struct pbft_origin origin;
 	struct mvcc_key k;
 	MDB_val last;
-	int err;
+	int err = mvcc_init(m, op);
 
-	*m = (struct mvcc){ .op = op, .out = &op->result, .revision = 1, .budget = MVCC_PAGE_WORK };
-	if (mvcc_begin_from_stamp(m))
-		return 0;
+	if (err || mvcc_begin_from_stamp(m))
+		return err;
 	err = mvcc_load_numbers(m, mvcc_key(&k, MVCC_META), (u64 *)&m->meta, META_NUMBERS);
 	if (err && err != -ENOENT)
 		return err;
@@ -139,11 +169,11 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 	m->restored = origin.restores;
 	/*
 	 * After a restore from a snapshot, jump past every revision that the original cluster can
-	 * have reached. Jump at least to the current time in microseconds, to also get past any
-	 * earlier cluster that was restored from the same snapshot.
+	 * have reached. Jump at least to the current time, to also get past any earlier cluster
+	 * that was restored from the same snapshot.
 	 */
 	if (m->restored != m->meta.restored)
-		m->next.rev = max(m->revision + (1ull << 32), op->time / 1000);
+		m->next.rev = max(m->revision + (1ull << 32), revision_of_time(m));
 	m->allowance = MVCC_SMALL_WORK + PBFT_WORK_PER_BYTE * op->len;
 	mvcc_begin_request(m);
 	if (m->small)

@@ -69,9 +69,11 @@ static int compare(struct mvcc *m, const struct mvcc_entry *e, bool *holds)
 	if (ret)
 		return ret;
 	while (!ret && *holds && (more = mvcc_walk_next(m, &w, &key, &v)) > 0) {
-		found |= v.version;
-		ret = mvcc_charge_work(m, MVCC_STEP);
-		if (!ret && v.version)
+		const bool exists = mvcc_exists(m, key, &v);
+
+		found |= exists;
+		ret = mvcc_charge_work(m, w.work);
+		if (!ret && exists)
 			ret = compare_version(m, e, &v, holds);
 	}
 	mvcc_walk_end(&w);
@@ -153,8 +155,9 @@ int mvcc_put_key(struct mvcc *m, struct pbft_slice key, const struct mvcc_versio
 	const u32 pieces = 1 + value.len / MVCC_PIECE;
 
 	return (lease && lease != old->lease ? mvcc_lease_check(m, lease) : 0) ?:
-	       mvcc_check_space(m, 3 * key.len + value.len + pieces * RECORD_OVERHEAD) ?:
-	       mvcc_charge_work(m, MVCC_WRITE + value.len / 256) ?:
+	       mvcc_check_space(m, (3 + mvcc_is_long(key)) * key.len + value.len +
+				   pieces * RECORD_OVERHEAD) ?:
+	       mvcc_charge_work(m, MVCC_WRITE + mvcc_key_work(key.len) + value.len / 256) ?:
 	       mvcc_append(m, key, old, &value, lease);
 }
 
@@ -179,7 +182,7 @@ static int put_same_value(struct mvcc *m, struct pbft_slice key, const struct mv
 static int run_put(struct mvcc *m, const struct mvcc_entry *e)
 {
 	struct mvcc_version old;
-	const int err = mvcc_head(m, e->range.key, &old);
+	const int err = mvcc_head_to_write(m, e->range.key, &old);
 	const u64 lease = e->flags & PBFT_MVCC_IGNORE_LEASE ? old.lease : e->number;
 
 	if (err)
@@ -192,43 +195,11 @@ static int run_put(struct mvcc *m, const struct mvcc_entry *e)
 	return mvcc_put_key(m, e->range.key, &old, e->value, lease);
 }
 
-/* Find the first existing key of @range, and copy it to @buf. @v->version is 0 if there is none. */
-static int first_key(struct mvcc *m, const struct mvcc_range *range, u8 *buf,
-		     struct pbft_slice *key, struct mvcc_version *v)
-{
-	struct mvcc_walk w;
-	int more = 0, ret = mvcc_charge_work(m, MVCC_SEEK) ?: mvcc_walk_start(m, &w, range);
-
-	if (ret)
-		return ret;
-	while (!ret && (more = mvcc_walk_next(m, &w, key, v)) > 0 && !v->version)
-		ret = mvcc_charge_work(m, MVCC_STEP);
-	if (more > 0)
-		key->data = memmove(buf, key->data, key->len);
-	else
-		v->version = 0;
-	mvcc_walk_end(&w);
-	return ret ?: min(more, 0);
-}
-
 static int run_delete(struct mvcc *m, const struct mvcc_entry *e)
 {
-	struct mvcc_range rest = e->range;
-	u8 buf[MVCC_BOUND_MAX];
 	const u32 before = m->deleted;
-	struct mvcc_version old;
-	struct pbft_slice key;
-	int ret;
+	const int ret = mvcc_delete_range(m, &e->range);
 
-	while (!(ret = first_key(m, &rest, buf, &key, &old)) && old.version) {
-		if (++m->deleted > PBFT_MVCC_KEYS_MAX)
-			return PBFT_MVCC_TOO_MANY_KEYS;
-		ret = mvcc_charge_work(m, MVCC_WRITE) ?: mvcc_append(m, key, &old, NULL, 0);
-		if (ret || !rest.end.len)
-			break;
-		buf[key.len] = 0;
-		rest.key = (struct pbft_slice){ buf, key.len + 1 };
-	}
 	mvcc_put(m->out, m->deleted - before, 4);
 	return ret;
 }
@@ -276,6 +247,15 @@ static int put_error(struct mvcc *m, const struct mvcc_entry *e, int error)
 	return ret && ret != PBFT_MVCC_LEASE_FULL ? ret : error;
 }
 
+static int check_bounds(struct mvcc *m, const struct mvcc_requests *rq, u32 index)
+{
+	int ret = 0;
+
+	for (u32 i = index; !ret && i < rq->entry[index].end; i++)
+		ret = mvcc_check_truncation(m, &rq->entry[i].range);
+	return ret;
+}
+
 /* Run the top-level request at @index, and roll back its writes if it is refused. */
 static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
 {
@@ -285,13 +265,14 @@ static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
 	int ret;
 
 	mvcc_begin_request(m);
-	ret = mvcc_check_duplicates(m, rq, index) ?: choose_path(&run, index);
+	ret = check_bounds(m, rq, index) ?: mvcc_check_duplicates(m, rq, index) ?:
+	      choose_path(&run, index);
 	if (ret || m->op->read)
 		return ret ?: run_entry(&run, index) ?: run.range_error;
 	pbft_store_op_begin(st, &start);
 	ret = put_error(m, &rq->entry[index], run_entry(&run, index)) ?: run.range_error;
 	if (ret > 0) {
-		ret = pbft_store_op_rollback(st, &start) ?: ret;
+		ret = pbft_store_op_rollback(st, &start) ?: mvcc_deletion_load(m) ?: ret;
 		if (m->next.index)
 			pbft_offer_no_writes(m->op);
 		m->next.index = 0;
@@ -308,7 +289,7 @@ static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
 int mvcc_op_requests(struct mvcc *m, struct mvcc_reader *r)
 {
 	struct mvcc_requests rq;
-	int ret = mvcc_parse(&rq, r);
+	int ret = mvcc_parse(&rq, r, m->key_max);
 
 	for (u32 i = 0; !ret && i < rq.count; i = rq.entry[i].end) {
 		const size_t start = m->out->len;

@@ -9,9 +9,11 @@
 #include "mvcc.h"
 
 #define BATCH_WORK	(1u << 18)
+/* The work of counting and deleting PBFT_MVCC_KEYS_MAX keys. */
+#define DELETION_WORK	(PBFT_MVCC_KEYS_MAX * (MVCC_DELETE + 2 * MVCC_STEP))
+#define TICK_WORK	(1024 * MVCC_DELETE)
 
-_Static_assert(PBFT_MVCC_KEYS_MAX * (MVCC_WRITE + MVCC_SEEK) < PBFT_REQUEST_WORK,
-	       "a request can delete the most keys that are allowed");
+_Static_assert(DELETION_WORK < PBFT_REQUEST_WORK, "a request can delete that many keys at once");
 
 bool mvcc_batch_is_full(const struct mvcc *m)
 {
@@ -62,6 +64,16 @@ int mvcc_charge_work(struct mvcc *m, u32 work)
 int mvcc_charge_v3(struct mvcc *m, u32 work)
 {
 	return m->op->read || pbft_op_budget(m->op)->enforced ? mvcc_charge_work(m, work) : 0;
+}
+
+bool mvcc_is_large_deletion(const struct mvcc *m, u64 work)
+{
+	return m->v3 && work > DELETION_WORK;
+}
+
+bool mvcc_tick_has_written(u64 work)
+{
+	return work >= TICK_WORK;
 }
 
 /*

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Records which keys are attached to a lease. A short key follows the lease id in its record's key.
+ * For a long key there is only its beginning and its SHA-256, and the record's value has all of it.
+ */
+#include "core/base/hash.h"
+#include "lease.h"
+
+#define PREFIX		9	/* the record's type and the lease id */
+#define BEGINNING	(PBFT_MVCC_KEY_MAX - PBFT_DIGEST_LEN)
+
+static struct mvcc_key *record_key(struct mvcc_key *k, u64 lease, struct pbft_slice key)
+{
+	struct pbft_digest digest;
+
+	if (!mvcc_is_long(key))
+		return mvcc_key_bytes(mvcc_lease_key(k, MVCC_ATTACHED, lease), key);
+	pbft_hash(&digest, &(struct pbft_iov){ key.data, key.len }, 1);
+	mvcc_key_bytes(mvcc_lease_key(k, MVCC_ATTACHED_LONG, lease), mvcc_truncate(key, BEGINNING));
+	return mvcc_key_bytes(k, (struct pbft_slice){ digest.b, sizeof(digest.b) });
+}
+
+int mvcc_attached_set(struct mvcc *m, u64 lease, struct pbft_slice key, bool attached)
+{
+	struct mvcc_key k;
+
+	record_key(&k, lease, key);
+	return attached ? mvcc_store(m, &k, key.data, mvcc_is_long(key) ? key.len : 0) :
+			  mvcc_erase(m, &k);
+}
+
+/*
+ * If the zero byte of @from does not fit in a record's key, start after the record of the key before
+ * it. Before cluster version 3 that record is repeated.
+ */
+int mvcc_attached_start(struct mvcc *m, struct mvcc_attached *a, u64 lease, struct pbft_slice from)
+{
+	const bool after = mvcc_is_long(from);
+	int err;
+
+	a->lease = lease;
+	from.len -= after;
+	err = mvcc_scan(m, &a->pairs, record_key(&a->from, lease, from), PREFIX);
+	a->pairs.inclusive = !after || !m->v3;
+	return err;
+}
+
+int mvcc_attached_next(struct mvcc *m, struct mvcc_attached *a, struct pbft_slice *key)
+{
+	MDB_val k, v;
+	int ret = pbft_pairs_next(&a->pairs, &k, &v);
+
+	if (!ret && m->v3 && a->from.b[0] == MVCC_ATTACHED) {
+		pbft_pairs_end(&a->pairs);
+		mvcc_lease_key(&a->from, MVCC_ATTACHED_LONG, a->lease);
+		ret = mvcc_scan(m, &a->pairs, &a->from, PREFIX) ?: pbft_pairs_next(&a->pairs, &k, &v);
+	}
+	if (ret <= 0)
+		return ret;
+	*key = v.mv_size ? (struct pbft_slice){ v.mv_data, v.mv_size } :
+			   (struct pbft_slice){ (u8 *)k.mv_data + PREFIX, k.mv_size - PREFIX };
+	return key->len > PBFT_MVCC_LONG_KEY_MAX ? mvcc_damaged(m) : 1;
+}
+
+int mvcc_attached_take(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *buf,
+		       struct pbft_slice *key)
+{
+	struct mvcc_attached a;
+	const int ret = mvcc_attached_start(m, &a, lease, *from) ?: mvcc_attached_next(m, &a, key);
+
+	if (ret > 0)
+		*from = mvcc_step_past(key, buf);
+	pbft_pairs_end(&a.pairs);
+	return ret ? min(ret, 0) : mvcc_damaged(m);
+}
+
+/* Shorten *@prefix to what it shares with the key in the record @k, or set it if it has no data. */
+static void share(struct pbft_slice *prefix, u8 *buf, const MDB_val *k)
+{
+	const size_t len = min_t(size_t, k->mv_size - PREFIX, BEGINNING);
+	const u8 *key = (u8 *)k->mv_data + PREFIX;
+	size_t same = 0;
+
+	if (!prefix->data)
+		*prefix = (struct pbft_slice){ memcpy(buf, key, len), len };
+	while (same < min(prefix->len, len) && buf[same] == key[same])
+		same++;
+	prefix->len = same;
+}
+
+/* Both kinds of record are in order as far as BEGINNING, so the first and last of each suffice. */
+int mvcc_attached_span(struct mvcc *m, u64 lease, struct mvcc_lease_span *s)
+{
+	struct pbft_slice prefix = { 0 };
+	struct mvcc_key k;
+	MDB_val key, value;
+
+	for (u8 type = MVCC_ATTACHED; type <= MVCC_ATTACHED_LONG; type++) {
+		int err = mvcc_first(m, mvcc_lease_key(&k, type, lease), PREFIX, &key, &value);
+
+		if (err == -ENOENT)
+			continue;
+		if (err)
+			return err;
+		share(&prefix, s->prefix, &key);
+		mvcc_lease_key(&k, type + (lease == U64_MAX), lease + 1);
+		err = pbft_op_key_before(m->op, k.b, lease == U64_MAX ? 1 : k.len, &key);
+		if (err || key.mv_size < PREFIX)
+			return err ?: mvcc_damaged(m);
+		share(&prefix, s->prefix, &key);
+	}
+	pbft_mvcc_prefix(prefix, &s->range.key, &s->range.end, s->end);
+	return 0;
+}

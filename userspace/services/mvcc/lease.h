@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The records of leases and of the keys that are attached to them. */
+#ifndef PBFT_SERVICES_MVCC_LEASE_H
+#define PBFT_SERVICES_MVCC_LEASE_H
+
+#include "mvcc.h"
+
+struct mvcc_lease {
+	u64 ttl;		/* seconds */
+	u64 deadline;
+	u64 keys;
+	/* These two are stored only if one of them is not 0. */
+	u64 role;		/* the id of the role that granted the lease */
+	u64 key_work;		/* the sum of mvcc_key_work() over its keys */
+};
+
+#define MVCC_LEASE_NUMBERS	(sizeof(struct mvcc_lease) / sizeof(u64))
+
+static inline struct mvcc_key *mvcc_lease_key(struct mvcc_key *k, enum mvcc_record type, u64 id)
+{
+	return mvcc_key_number(mvcc_key(k, type), id, 8);
+}
+
+/* ---- lease.c ------------------------------------------------------------------------- */
+
+/* Load the lease @id for the client. If it is not found, *@l is all zero. */
+int mvcc_lease_find(struct mvcc *m, u64 id, struct mvcc_lease *l);
+void mvcc_write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl);
+
+/* ---- attached.c ---------------------------------------------------------------------- */
+
+int mvcc_attached_set(struct mvcc *m, u64 lease, struct pbft_slice key, bool attached);
+
+/* Iterates over the keys of a lease: first the short ones in key order, and then the long ones. */
+struct mvcc_attached {
+	struct pbft_pairs pairs;	/* the caller ends this */
+	struct mvcc_key from;
+	u64 lease;
+};
+
+/* @from is empty, or the last key of an earlier iteration and a zero byte. */
+int mvcc_attached_start(struct mvcc *m, struct mvcc_attached *a, u64 lease, struct pbft_slice from);
+/* Return 1 with a key, 0 at the end, or -errno. */
+int mvcc_attached_next(struct mvcc *m, struct mvcc_attached *a, struct pbft_slice *key);
+/* Get the next key, which must exist, and advance *@from with mvcc_step_past(). */
+int mvcc_attached_take(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *buf,
+		       struct pbft_slice *key);
+
+/* The range of a prefix that all keys of a lease share. */
+struct mvcc_lease_span {
+	struct mvcc_range range;
+	u8 prefix[PBFT_MVCC_KEY_MAX], end[PBFT_MVCC_KEY_MAX + 1];
+};
+
+int mvcc_attached_span(struct mvcc *m, u64 lease, struct mvcc_lease_span *s);
+
+#endif /* PBFT_SERVICES_MVCC_LEASE_H */
