@@ -14,6 +14,9 @@
  * packed READs (several operations in one), because only a daemon that offers results supports
  * packing.
  *
+ * Each permit and each result has a scope (PBFT_ENTRY_SCOPED), and a client gets only the results
+ * of its permit's scope. The daemon thus keeps clients with different permissions apart.
+ *
  * The offered results are mostly values that were just written. Until they are read they may fill
  * only half of the cache, so that a stream of writes does not evict the results that are in use.
  *
@@ -43,6 +46,7 @@ struct entry {
 	 */
 	u32 permit;
 	u32 op_len;
+	u16 scope;
 	u8 tags;
 	/* The daemon cached this result in advance, and no client has read it yet. */
 	bool unread;
@@ -175,18 +179,19 @@ static struct entry *find_permit(struct pbft_cache *c, u32 client)
 	return e ? use(c, e) : NULL;
 }
 
-static struct entry **result_bucket(struct pbft_cache *c, const struct pbft_read *read)
+static struct entry **result_bucket(struct pbft_cache *c, const struct pbft_read *read, u16 scope)
 {
 	u8 hash[PBFT_SIPHASH_LEN];
 
 	pbft_siphash(&c->secret, read->op, read->op_len, hash);
-	return &c->bucket[(hash[0] | hash[1] << 8) % BUCKETS];
+	return &c->bucket[((hash[0] | hash[1] << 8) + scope) % BUCKETS];
 }
 
-static struct entry *result_in(struct pbft_cache *c, struct entry *e, const struct pbft_read *read)
+static struct entry *result_in(struct pbft_cache *c, struct entry *e, const struct pbft_read *read,
+			       u16 scope)
 {
-	while (e &&
-	       (e->permit || e->op_len != read->op_len || memcmp(e->bytes, read->op, e->op_len)))
+	while (e && (e->permit || e->scope != scope || e->op_len != read->op_len ||
+		     memcmp(e->bytes, read->op, e->op_len)))
 		e = e->next;
 	return e ? use(c, e) : NULL;
 }
@@ -230,13 +235,14 @@ static bool can_insert(const struct pbft_read *read, const struct pbft_result *r
 	       tags <= PBFT_TOPICS_MAX;
 }
 
-static void grant_permit(struct pbft_cache *c, u32 client, bool unpacks)
+static void grant_permit(struct pbft_cache *c, u32 client, u16 scope, bool unpacks)
 {
 	struct entry *e = find_permit(c, client) ?: add(c, permit_bucket(c, client), 0, 0);
 
 	if (!e)
 		return;
 	e->permit = client;
+	e->scope = scope;
 	e->unpacks |= unpacks;
 }
 
@@ -264,16 +270,19 @@ static struct entry *add_result(struct pbft_cache *c, struct entry **bucket,
  */
 static struct entry *insert_result(struct pbft_cache *c, const struct pbft_read *read,
 				   const struct pbft_result *res, u64 since,
-				   const struct pbft_tags *tags, bool stamped)
+				   const struct pbft_tags *tags, u16 scope, bool stamped)
 {
-	struct entry **bucket = result_bucket(c, read);
-	struct entry *old = result_in(c, *bucket, read);
+	struct entry **bucket = result_bucket(c, read, scope);
+	struct entry *old = result_in(c, *bucket, read, scope), *e;
 
 	if (old && (old->stamped || !stamped))
 		return NULL;
 	if (old)
 		drop(c, old);
-	return add_result(c, bucket, read, res, since, tags);
+	e = add_result(c, bucket, read, res, since, tags);
+	if (e)
+		e->scope = scope;
+	return e;
 }
 
 void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
@@ -281,8 +290,8 @@ void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
 {
 	if (!c || ans->seq != c->seq || !ans->res || !can_insert(read, ans->res, tags->count))
 		return;
-	grant_permit(c, read->client, false);
-	insert_result(c, read, ans->res, ans->since, tags, false);
+	grant_permit(c, read->client, 0, false);
+	insert_result(c, read, ans->res, ans->since, tags, 0, false);
 }
 
 static struct entry *current_stamp(struct pbft_cache *c)
@@ -300,9 +309,10 @@ static void fill(struct pbft_cache *c, const struct pbft_nl_entry *nl, const u8 
 	const struct pbft_read read = { .client = nl->client, .op = data, .op_len = nl->op_len };
 	const struct pbft_tags tags = { nl->topic, nl->topics };
 	const bool stamped = nl->status & PBFT_ENTRY_STAMPED;
+	const u16 scope = nl->status & PBFT_ENTRY_SCOPED ? nl->scope : 0;
 	const struct pbft_result res = {
-		.status = nl->status & ~PBFT_ENTRY_STAMPED, .data = data + nl->op_len,
-		.len = nl->result_len,
+		.status = nl->status & ~(PBFT_ENTRY_STAMPED | PBFT_ENTRY_SCOPED),
+		.data = data + nl->op_len, .len = nl->result_len,
 	};
 	struct entry *e;
 
@@ -314,8 +324,8 @@ static void fill(struct pbft_cache *c, const struct pbft_nl_entry *nl, const u8 
 	if (res.status > PBFT_ST_APP_ERROR || !can_insert(&read, &res, tags.count) ||
 	    (stamped && !has_room_for_stamp(nl)))
 		return;
-	grant_permit(c, nl->client, true);
-	e = insert_result(c, &read, &res, nl->since, &tags, stamped);
+	grant_permit(c, nl->client, scope, true);
+	e = insert_result(c, &read, &res, nl->since, &tags, scope, stamped);
 	if (!e)
 		return;
 	e->stamped = stamped;
@@ -362,11 +372,11 @@ static bool update_stamp(struct pbft_cache *c, struct entry *e)
 	return true;
 }
 
-static struct entry *find(struct pbft_cache *c, const void *op, u32 len)
+static struct entry *find(struct pbft_cache *c, u16 scope, const void *op, u32 len)
 {
 	const struct pbft_read read = { .op = op, .op_len = len };
 	struct entry *e = len <= PBFT_CACHE_ENTRY_MAX ?
-			  result_in(c, *result_bucket(c, &read), &read) : NULL;
+			  result_in(c, *result_bucket(c, &read, scope), &read, scope) : NULL;
 
 	return e && e->stamped && !update_stamp(c, e) ? NULL : e;
 }
@@ -375,7 +385,7 @@ static struct entry *find(struct pbft_cache *c, const void *op, u32 len)
  * Answer a READ that packs @count operations, if all are cached and their results fit into one
  * reply. The encoding must equal pbftd's, so that the replies of all replicas match.
  */
-static bool find_packed(struct pbft_cache *c, const struct pbft_read *read, u32 count,
+static bool find_packed(struct pbft_cache *c, const struct pbft_read *read, u16 scope, u32 count,
 			struct pbft_read_answer *ans)
 {
 	const struct pbft_packed_op *o = pbft_packed_first(read->op);
@@ -383,7 +393,7 @@ static bool find_packed(struct pbft_cache *c, const struct pbft_read *read, u32 
 	u64 since = 0;
 
 	for (; count; count--, o = pbft_packed_next(o)) {
-		const struct entry *e = find(c, o->op, pbft_packed_op_len(o));
+		const struct entry *e = find(c, scope, o->op, pbft_packed_op_len(o));
 
 		if (!e || !pbft_packed_fits(&w, e->res.len, count - 1))
 			return false;
@@ -405,8 +415,8 @@ bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 		return false;
 	count = e->unpacks ? pbft_packed_check(read->op, read->op_len) : 0;
 	if (count)
-		return find_packed(c, read, count, ans);
-	e = find(c, read->op, read->op_len);
+		return find_packed(c, read, e->scope, count, ans);
+	e = find(c, e->scope, read->op, read->op_len);
 	if (!e)
 		return false;
 	if (!e->digested)

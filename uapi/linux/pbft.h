@@ -483,7 +483,10 @@ struct pbft_nl_entry {
 	__u8 status;		/* of the result, with PBFT_ENTRY_* flags */
 	union {
 		__u8 reserved[6];
-		__u16 stamp_at[2];	/* with PBFT_ENTRY_STAMPED */
+		struct {
+			__u16 stamp_at[2];	/* with PBFT_ENTRY_STAMPED */
+			__u16 scope;		/* with PBFT_ENTRY_SCOPED */
+		};
 	};
 	__u8 data[];		/* the operation, then the result */
 };
@@ -496,6 +499,13 @@ struct pbft_nl_entry {
 #define PBFT_STAMP_WORD		8
 #define PBFT_ENTRY_STAMP	0x40	/* there is no operation, and the result is the stamp */
 #define PBFT_ENTRY_STAMPED	0x80	/* the result has the stamp's words at @stamp_at */
+
+/*
+ * The entry and its client belong to @scope. The cache gives a client only the results of its own
+ * scope. Everything without this flag is in scope 0. A module that does not know the flag ignores
+ * the entry.
+ */
+#define PBFT_ENTRY_SCOPED	0x20
 
 #define PBFT_RING_MIN	(1U << 12)
 #define PBFT_RING_MAX	(1U << 22)

@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include "access.h"
 #include "core/base/epoch.h"
 #include "cost.h"
 #include "limit.h"
@@ -220,7 +221,7 @@ static int plan_packed(struct pbft_store *st, const struct pbft_log_head *head, 
 		op->req.op_len = pbft_packed_op_len(o);
 		op->number += i;
 		op->handler = handler;
-		if (handler == PBFT_HANDLER_SERVICE)
+		if (pbft_reaches_service(st, op))
 			p->due[p->n_due++] = &op->req;
 	}
 	return 0;
@@ -247,7 +248,7 @@ static int plan_req(struct pbft_store *st, const struct pbft_log_head *head,
 	if (err < 0)
 		return err;
 	r->op.handler = err == PBFT_HANDLER_PACKED && exceeds_window(p, r) ? PBFT_HANDLER_NONE : err;
-	if (r->op.handler == PBFT_HANDLER_SERVICE)
+	if (pbft_reaches_service(st, &r->op))
 		p->due[p->n_due++] = &r->op.req;
 	err = r->op.handler == PBFT_HANDLER_PACKED ? plan_packed(st, head, p, r) : 0;
 	pbft_session_advance(&s);
@@ -522,5 +523,11 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 	 */
 	if (op.immutable || follows || packed)
 		pbft_recent_uncached(st);
+	/*
+	 * An answer with invalidation tags would open the unrestricted clients' cached results to
+	 * this client. Turn the tags into an entry in the scope of its role.
+	 */
+	if (op.role)
+		pbft_offer_read(&op);
 	return 1;
 }

@@ -57,3 +57,8 @@ int pbft_deferred_get(struct pbft_op *op)
 	return pbft_results_save(op->st, session_of(op->client), m->index + 1, PBFT_ST_APP_ERROR,
 				 "", 0);
 }
+
+int pbft_deferred_erase(struct pbft_store *st, u32 client)
+{
+	return pbft_can_defer(client) ? pbft_results_erase(st, session_of(client)) : 0;
+}

@@ -22,5 +22,6 @@ bool pbft_can_defer(u32 client);
 int pbft_deferred_put(const struct pbft_op *op, u32 index);
 /* Execute a client's request for a stored result. Return 0, or -errno with a message in st->err. */
 int pbft_deferred_get(struct pbft_op *op);
+int pbft_deferred_erase(struct pbft_store *st, u32 client);
 
 #endif /* PBFT_APPLY_DEFERRED_H */

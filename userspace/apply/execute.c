@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Opens a store for execution, and passes each operation to the service or part that handles it. */
+#include "access.h"
 #include "deferred.h"
-#include "execute.h"
 #include "open_clients.h"
 #include "voter_op.h"
 #include "core/base/packed.h"
@@ -69,6 +69,8 @@ int pbft_execute(struct pbft_store *st, struct pbft_op *op, enum pbft_handler ha
 		return err;
 	op->st = st;
 	op->result = (struct pbft_kv_writer){ out, PBFT_OP_MAX, 0 };
+	if (op->role && pbft_access_refuse(op, handler))
+		return 0;
 	switch (handler) {
 	case PBFT_HANDLER_SERVICE:
 		return s->refuses || op->open_key ? execute_or_undo(st, op) : s->execute(s, op);
@@ -102,7 +104,7 @@ int pbft_execute_planned(struct pbft_execution *x, const struct pbft_planned *p,
 		.open_key = p->open_key, .time = x->head->time, .number = p->number,
 	};
 	x->number = p->number;
-	if (x->single_step && p->handler == PBFT_HANDLER_SERVICE)
+	if (x->single_step && pbft_reaches_service(x->st, p))
 		err = s->begin(s, x->st, x->head, &req, 1);
 	err = err ?: pbft_execute(x->st, op, p->handler, out);
 	if (!err)

@@ -7,9 +7,12 @@
  */
 #include "cluster_version.h"
 #include "core/base/epoch.h"
+#include "core/base/subclient.h"
+#include "deferred.h"
 #include "execute.h"
 #include "recent.h"
 #include "store/state_record.h"
+#include "waiters.h"
 
 #define RECORD	PBFT_SESSION_MEMBERS
 
@@ -85,9 +88,12 @@ int pbft_store_members_save(struct pbft_store *st)
 	if (!m->changed)
 		return 0;
 	/*
-	 * Invalidate all cached reads, because a client may have been revoked or the epoch may end.
+	 * Invalidate all cached reads and repeat those that wait, because a client may have lost
+	 * its access or the epoch may end.
 	 */
 	pbft_recent_all_changed(st);
+	if (st->apply->waiters)
+		pbft_waiters_wake_all(st->apply->waiters);
 	err = pbft_members_encode(m);
 	if (err)
 		return err == -ENOMEM ? no_memory(st) : damaged(st);
@@ -113,9 +119,14 @@ u64 pbft_store_epoch_end(const struct pbft_store *st)
  * the epoch's last batch. And while a revoked client's key is still kept, LOGGED replies stop at
  * the batch that revoked the client, because the core may accept later requests under that key
  * although they will not execute.
+ *
+ * There are none while any client has a role, because the core does not know the rules, and would
+ * confirm a write that is then refused.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 {
+	if (st->members.rules && st->members.rules->n_assigned)
+		return 0;
 	return pbft_epoch_logged_limit(pbft_store_epoch_end(st),
 				       min(safe_seq, st->members.first_removed ?: safe_seq));
 }
@@ -177,18 +188,59 @@ static int check_version(struct pbft_op *op)
 	return 1;
 }
 
+static int erase_results(struct pbft_store *st, u32 owner)
+{
+	const u32 users = pbft_has_subclients(owner) ? PBFT_KEY_USERS : 1;
+	int err = 0;
+
+	for (u32 i = 0; !err && i < users; i++) {
+		const u32 id = pbft_subclient(owner, i);
+
+		if (pbft_store_key_owner(st, id) == owner)
+			err = pbft_results_erase(st, id) ?: pbft_deferred_erase(st, id);
+	}
+	return err;
+}
+
+/*
+ * A client that the accepted change @op registers may have the id of a revoked one. Erase the
+ * results of that one, which the new client could otherwise fetch, whatever its role.
+ */
+static int erase_inherited_results(const struct pbft_op *op)
+{
+	const char *text = (const char *)op->data + PBFT_MEMBERS_HEAD;
+	char why[PBFT_REFUSAL_MAX];
+	struct pbft_change ch;
+	int err = pbft_change_parse(&ch, text, op->len - PBFT_MEMBERS_HEAD, why);
+	u64 id;
+
+	if (err)
+		err = no_memory(op->st);
+	for (u32 i = 0; !err && i < ch.n_steps; i++)
+		if (ch.steps[i].kind == pbft_step_kind("client") &&
+		    pbft_number_from_text(&id, ch.steps[i].arg[0], U32_MAX))
+			err = erase_results(op->st, id);
+	pbft_change_free(&ch);
+	return err;
+}
+
 int pbft_store_members_execute(struct pbft_op *op)
 {
 	struct pbft_store *st = op->st;
 	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = op->time };
+	const struct pbft_members_op *request = op->data;
+	struct pbft_members_op *result = (void *)op->result.out;
 	int len = pbft_store_enabled_version(st, NULL, &st->members.version) ?: check_version(op);
 
 	if (len)
 		return min(len, 0);
-	len = pbft_members_execute(&st->members, st->opts.file, op->client, &head, op->data, op->len,
-				   (void *)op->result.out);
+	len = pbft_members_execute(&st->members, st->opts.file, op->client, &head, request, op->len,
+				   result);
 	if (len < 0)
 		return no_memory(st);
 	op->result.len = len;
+	if (request->code == PBFT_MEMBERS_CHANGE && !result->code &&
+	    st->members.version >= PBFT_VERSION_ROLES)
+		return erase_inherited_results(op) ?: pbft_store_members_save(st);
 	return pbft_store_members_save(st);
 }

@@ -16,6 +16,7 @@
 #define HEADER	sizeof(struct pbft_nl_entry)
 
 _Static_assert(PBFT_ENTRIES_MAX < U16_MAX, "offer_of holds offsets");
+_Static_assert(PBFT_RULES_MAX / sizeof("assign 1 r") < U16_MAX, "each role has a scope of its own");
 
 int pbft_offers_enable(struct pbft_store *st, bool enable)
 {
@@ -39,6 +40,16 @@ static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
 {
 	memcpy(o->bytes + o->len, e, HEADER);
 	o->len += HEADER + e->op_len + e->result_len;
+}
+
+/* Only clients with the same role as that of @op may get the entry @e. */
+static void set_client(struct pbft_nl_entry *e, const struct pbft_op *op)
+{
+	e->client = op->client;
+	if (!op->role)
+		return;
+	e->status |= PBFT_ENTRY_SCOPED;
+	e->scope = op->role->number;
 }
 
 /* ---- results that contain the stamp --------------------------------------- */
@@ -84,7 +95,7 @@ static void add_read(struct pbft_offers *o, const struct pbft_op *op, struct pbf
 {
 	if (op->len + op->result.len > entry_space(o))
 		return;
-	e->client = op->client;
+	set_client(e, op);
 	e->op_len = op->len;
 	e->result_len = op->result.len;
 	memcpy(o->bytes + o->len + HEADER, op->data, op->len);
@@ -147,7 +158,7 @@ static void add_write(const struct pbft_op *op, const struct pbft_kv_writer *w, 
 	struct pbft_recent *r = op->st->apply->recent;
 
 	e->since = r->changed[r->last_tag];
-	e->client = op->client;
+	set_client(e, op);
 	e->op_len = op_len;
 	e->result_len = w->len - op_len;
 	e->topic[0] = r->last_tag;

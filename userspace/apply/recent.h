@@ -86,14 +86,14 @@ int pbft_offers_enable(struct pbft_store *st, bool enable);
 /*
  * Call when @op has just written a key, to offer a cache entry for it. If this returns true, the
  * service encodes in @w a read operation for that key, followed by the result that the read would
- * get now. The result must depend only on that key.
+ * get now. The result must depend only on that key, which op->role must be allowed to read.
  */
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w);
 /* Finish the cache entry in @w: the first @op_len bytes are the read, the rest is its result. */
 void pbft_offer_write_end(const struct pbft_op *op, const struct pbft_kv_writer *w, u32 op_len);
 /*
- * Queue the result of @op for the module's read cache. @op is one of several operations in a READ,
- * and has just been executed.
+ * Queue the result of @op for the module's read cache. @op has just been executed, as one of
+ * several operations in a READ or for a client with a role. This clears the READ's own tags.
  */
 void pbft_offer_read(const struct pbft_op *op);
 

@@ -269,3 +269,26 @@ int pbft_results_forget(struct pbft_store *st, u32 client)
 		set_bytes(&st->apply->holders, h, 0);
 	return pbft_store_drop_replies(st, client);
 }
+
+int pbft_results_erase(struct pbft_store *st, u32 session)
+{
+	struct pbft_session s;
+	bool known;
+	int err = pbft_store_load_session(st, session, &s, &known);
+
+	for (u32 slot = 0; !err && known && slot < PBFT_CLIENT_WINDOW; slot++) {
+		const struct pbft_reply_rec *rec;
+		u8 key[5];
+		MDB_val v;
+
+		pbft_reply_key(key, session, slot);
+		err = pbft_store_get(st, st->txn, st->reply, key, sizeof(key), &v);
+		if (err == -ENOENT) {
+			err = 0;
+		} else if (!err && v.mv_size > sizeof(*rec)) {
+			rec = v.mv_data;
+			err = pbft_results_save(st, session, le64_to_cpu(rec->t), PBFT_ST_APP_ERROR, "", 0);
+		}
+	}
+	return err;
+}

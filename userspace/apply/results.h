@@ -42,5 +42,7 @@ int pbft_results_save(struct pbft_store *st, u32 session, u64 t, u8 status, cons
 		      u32 len);
 /* Delete the replies of @client, because it has begun a new session. */
 int pbft_results_forget(struct pbft_store *st, u32 client);
+/* Replace each result of @session with an empty refusal. */
+int pbft_results_erase(struct pbft_store *st, u32 session);
 
 #endif /* PBFT_APPLY_RESULTS_H */

@@ -3,7 +3,7 @@
  * Keeps a restore with an outdated cluster file from bringing back a revoked client. Each client in
  * the file must be one that the snapshot's cluster served, or one that the operator names with
  * --new-client. The check is skipped for an unrelated cluster, which shares neither a key nor the
- * cluster id with the snapshot's.
+ * cluster id with the snapshot's. The rules of access control carry over to any cluster.
  */
 #include <errno.h>
 
@@ -78,6 +78,54 @@ static int drop_clients(struct pbft_cluster *c, const struct pbft_cluster *old,
 	return 0;
 }
 
+/* Unlike pbft_cluster_by_key(), this is not misled by a member that has copied a client's key. */
+static const struct pbft_node *client_with_key(const struct pbft_cluster *c, const u8 key[32])
+{
+	for (const struct pbft_node *n = c->clients; n < c->clients + c->n_clients; n++)
+		if (is_registered(c, n) && !n->removed && !memcmp(n->public_key, key, 32))
+			return n;
+	return NULL;
+}
+
+/* A role follows its key. An unknown key may be a rotated one, so it gets the role of its id. */
+static const struct pbft_role *role_of(const struct pbft_node *client,
+				       const struct pbft_members *old,
+				       const struct pbft_restore_opts *o)
+{
+	const struct pbft_node *was = client_with_key(old->now, client->public_key);
+	const struct pbft_role *role = pbft_rules_role(old->rules, (was ?: client)->id);
+
+	if (!was)
+		warn(o, "client", client->id, role ?
+		     "has another key than in the snapshot, and keeps the role of its id" :
+		     "has a key that the snapshot's cluster did not serve, and is unrestricted until \"pbftctl change assign\" gives it a role");
+	return role;
+}
+
+static int keep_rules(struct pbft_members *m, const struct pbft_members *old,
+		      const struct pbft_restore_opts *o, char *err)
+{
+	char why[PBFT_REFUSAL_MAX] = "out of memory for the roles";
+	struct buf draft;
+	int rc;
+
+	if (!m->now->n_admins)
+		return pbft_snap_fail(err, -EINVAL,
+				      "the snapshot has roles, which a cluster file without an [Admin] section cannot keep: use pbftctl init --from");
+	pbft_rules_draft(&draft, old->rules);
+	for (u32 i = 0; i < old->rules->n_assigned; i++)
+		pbft_rules_assign(&draft, old->rules->assigned[i].client, PBFT_NO_ROLE);
+	for (u32 i = 0; i < m->now->n_clients; i++) {
+		const struct pbft_node *c = &m->now->clients[i];
+		const struct pbft_role *role = is_registered(m->now, c) ? role_of(c, old, o) : NULL;
+
+		if (role)
+			pbft_rules_assign(&draft, c->id, role->name);
+	}
+	rc = pbft_rules_finish(&m->rules, &draft, why);
+	return rc ? pbft_snap_fail(err, rc, "%s", why) : 0;
+}
+
 int pbft_restored_members(struct pbft_members *m, const struct pbft_snap_info *info,
 			  const struct pbft_restore_opts *o, char *err)
 {
@@ -87,6 +135,8 @@ int pbft_restored_members(struct pbft_members *m, const struct pbft_snap_info *i
 	if (old && !descends(o->cluster, old))
 		old = NULL;
 	rc = rc ?: drop_clients(m->now, old, o, err);
+	if (!rc && info->members.rules)
+		rc = keep_rules(m, &info->members, o, err);
 	for (u32 i = 0; !rc && old && i < o->cluster->n_admins; i++)
 		if (!pbft_cluster_admin(old, o->cluster->admins[i].sign_key))
 			warn(o, "administrator", o->cluster->admins[i].id,

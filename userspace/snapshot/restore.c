@@ -280,10 +280,14 @@ static int drop_offers(struct pbft_store *st)
 	return pbft_state_put(st, PBFT_SESSION_SERVICE, 1, PBFT_ST_OK, number, res.len);
 }
 
-/* State format 1 ends at cluster version 1. No record depends on the rules of version 3. */
-static int drop_version(struct pbft_store *st, const struct pbft_snap_info *info)
+/* State format 1 ends at cluster version 1, whose rules would misread the records. */
+static int check_version(struct restore *r, const struct pbft_snap_info *info)
 {
-	return info->enabled && !st->summed ? pbft_store_enable_version(st, 0) : 0;
+	if (!info->enabled || r->st->summed)
+		return 0;
+	return pbft_snap_fail(r->err, -EINVAL,
+			      "the snapshot has cluster version %u, so the cluster file needs StateFormat = 2",
+			      info->enabled);
 }
 
 /*
@@ -321,13 +325,13 @@ static int done(struct pbft_snap_consumer *c, const struct pbft_snap_info *info,
 {
 	struct restore *r = container_of(c, struct restore, consumer);
 	struct pbft_members m = { 0 };
-	int rc = check_id(r, info) ?: check_state_epoch(r, info) ?:
+	int rc = check_id(r, info) ?: check_state_epoch(r, info) ?: check_version(r, info) ?:
 		 pbft_restored_members(&m, info, r->o, r->err);
 
 	r->st->head.time = info->head.time;
 	rc = rc ?: store_failed(r, put_members(r->st, &m) ?: put_origin(r, info, &m) ?:
-				   drop_offers(r->st) ?: drop_version(r->st, info) ?:
-				   put_tree(r->st, tree) ?: pbft_store_commit(r->st));
+				   drop_offers(r->st) ?: put_tree(r->st, tree) ?:
+				   pbft_store_commit(r->st));
 	pbft_members_free(&m);
 	return rc;
 }

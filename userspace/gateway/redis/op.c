@@ -121,7 +121,7 @@ static void not_redis(struct conn *c)
 
 /*
  * Report that the replicas refused the whole operation, because it was malformed or was a
- * transaction that exceeded a limit.
+ * transaction that exceeded a limit or the role.
  */
 static void refused(struct conn *c, const char *why, int len)
 {
@@ -129,6 +129,13 @@ static void refused(struct conn *c, const char *why, int len)
 
 	if (pbft_is_revoked_text(why, len)) {
 		failed(c, "ERR " PBFT_REVOKED_TEXT);
+		return;
+	}
+	if (pbft_is_denied_text(why, len)) {
+		const int skip = strlen(PBFT_DENIED_TEXT);
+
+		snprintf(text, sizeof(text), "NOPERM %.*s", len - skip, why + skip);
+		failed(c, text);
 		return;
 	}
 	if (len < 4 || memcmp(why, "ERR ", 4)) {

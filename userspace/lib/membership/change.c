@@ -5,9 +5,10 @@
 
 #include "change.h"
 
-/* Split @text into NUL-terminated tokens in @words, followed by an empty token. */
-static int split(char *words, const char *text, size_t len, char *why)
+/* Split @text into NUL-terminated tokens in ch->words, followed by an empty token. */
+static int split(struct pbft_change *ch, const char *text, size_t len, char *why)
 {
+	char *words = ch->words;
 	bool comment = false, within = false;
 
 	for (size_t i = 0; i < len; i++) {
@@ -15,6 +16,7 @@ static int split(char *words, const char *text, size_t len, char *why)
 
 		comment = c == '#' || (comment && c != '\n');
 		if (comment || c == ' ' || (c >= '\t' && c <= '\r')) {
+			ch->cut_word |= comment && within;
 			words += within;
 			within = false;
 			continue;
@@ -80,7 +82,7 @@ int pbft_change_parse(struct pbft_change *ch, const char *text, size_t len, char
 	*ch = (struct pbft_change){
 		.words = calloc(len + 2, 1), .steps = calloc(len / 4 + 1, sizeof(*ch->steps)),
 	};
-	rc = ch->words && ch->steps ? split(ch->words, text, len, why) : -ENOMEM;
+	rc = ch->words && ch->steps ? split(ch, text, len, why) : -ENOMEM;
 	if (rc)
 		return rc;
 	at = ch->words;

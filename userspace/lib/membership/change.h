@@ -48,6 +48,7 @@ struct pbft_change {
 		u8 b[PBFT_SIGNATURE_LEN];
 	} signature[PBFT_ADMINS_MAX];
 	struct pbft_digest digest;	/* the digest that the administrators sign */
+	bool cut_word;			/* a comment begins in the middle of a word */
 	char *words;
 };
 

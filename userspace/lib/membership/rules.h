@@ -65,8 +65,8 @@ static inline const char *pbft_rules_text(const struct pbft_rules *rules)
 
 /* ---- rules_edit.c: deriving new rules -------------------------------------------------- */
 
-/* Is @step one of allow, disallow and assign? */
-bool pbft_step_edits_rules(const struct pbft_step *step);
+/* Does @ch have one of the steps allow, disallow and assign? */
+bool pbft_change_edits_rules(const struct pbft_change *ch);
 /* Set *@to to the rules @from after the change @ch, which pbft_change_apply() has accepted. */
 int pbft_rules_change(struct pbft_rules **to, const struct pbft_rules *from,
 		      const struct pbft_change *ch, char *why);

@@ -96,9 +96,12 @@ static bool is_step(const struct pbft_step *step, const char *name)
 	return !strcmp(step->kind->name, name);
 }
 
-bool pbft_step_edits_rules(const struct pbft_step *step)
+bool pbft_change_edits_rules(const struct pbft_change *ch)
 {
-	return is_step(step, "allow") || is_step(step, "disallow") || is_step(step, "assign");
+	for (const struct pbft_step *s = ch->steps; s < ch->steps + ch->n_steps; s++)
+		if (is_step(s, "allow") || is_step(s, "disallow") || is_step(s, "assign"))
+			return true;
+	return false;
 }
 
 /* A revoked client loses its role, so that a later client with its id does not inherit that. */

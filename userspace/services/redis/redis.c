@@ -18,11 +18,13 @@ struct command {
 	const char *name;
 	int arity;
 	bool reads;
+	int first, last, step;	/* which arguments are keys */
 	redis_command *run;
 };
 
 static const struct command commands[] = {
-#define X(name, arity, reads, first, last, step) { #name, arity, reads, redis_cmd_##name },
+#define X(name, arity, reads, first, last, step) \
+	{ #name, arity, reads, first, last, step, redis_cmd_##name },
 	PBFT_REDIS_COMMANDS(X)
 #undef X
 };
@@ -45,6 +47,35 @@ static const struct command *find_command(struct redis_str name)
 	return bsearch(low, commands, ARRAY_SIZE(commands), sizeof(*commands), compare);
 }
 
+/* ---- roles ----------------------------------------------------------------------- */
+
+/* Check the client's @access to @key, or to every key if @key.s is NULL. */
+static int check_key(struct redis *r, enum pbft_access access, struct redis_str key)
+{
+	if (pbft_role_allows_key(r->op->role, access, key.s, key.len))
+		return 0;
+	pbft_role_refusal(r->denial, r->op->role, access, key.s ? "the key" : "all keys", key.s,
+			  key.len);
+	return redis_stop(r, REDIS_DENIED);
+}
+
+/* A command that names no key counts as accessing all, unless it is known to access none. */
+static int check_role(struct redis *r, const struct command *c)
+{
+	const enum pbft_access access = c->reads ? PBFT_ACCESS_READ : PBFT_ACCESS_WRITE;
+	const int last = c->last < 0 ? (int)r->argc - 1 : c->last;
+	int ret = 0;
+
+	if (!r->op->role || c->run == redis_cmd_ping || c->run == redis_cmd_echo ||
+	    c->run == redis_cmd_time)
+		return 0;
+	if (!c->first)
+		return check_key(r, access, (struct redis_str){ 0 });
+	for (int i = c->first; !ret && i <= last; i += c->step)
+		ret = check_key(r, access, r->argv[i]);
+	return ret;
+}
+
 /* ---- one command ----------------------------------------------------------------- */
 
 static int run(struct redis *r)
@@ -59,7 +90,7 @@ static int run(struct redis *r)
 		return redis_error(r, "ERR wrong number of arguments for '%s' command", c->name);
 	if (r->op->read && !c->reads)
 		return redis_stop(r, REDIS_ORDER);
-	return redis_check_work(r) ?: c->run(r);
+	return check_role(r, c) ?: redis_check_work(r) ?: c->run(r);
 }
 
 /* Run @fn, and roll back its writes unless it succeeds. */
@@ -92,9 +123,19 @@ static int reply_error(struct redis *r, const char *error)
 	return redis_reply(r, line, len);
 }
 
-static const char *limit_error(enum redis_stop_reason why)
+static int reply_denied(struct redis *r)
 {
-	switch (why) {
+	char line[sizeof(r->denial)];
+
+	return redis_reply(r, line, snprintf(line, sizeof(line), "-NOPERM %s\r\n",
+					     r->denial + strlen(PBFT_DENIED_TEXT)));
+}
+
+static const char *stop_error(const struct redis *r)
+{
+	switch (r->why) {
+	case REDIS_DENIED:
+		return r->denial;
 	case REDIS_REPLY:
 		return "ERR the reply has more than 60 KiB: ask for a part of it";
 	case REDIS_WRITES:
@@ -112,9 +153,9 @@ static const char *limit_error(enum redis_stop_reason why)
  *
  * @alone is set for the first command of a non-atomic operation. If such a command exceeds a limit,
  * it gets an error reply instead of STOP, because it would exceed the limit in any other operation
- * too.
+ * too. A command that the role does not allow stops only an @atomic operation.
  */
-static int execute_command(struct redis *r, bool alone)
+static int execute_command(struct redis *r, bool atomic, bool alone)
 {
 	const size_t len = r->op->result.len;
 	const int ret = run_or_undo(r, run);
@@ -124,9 +165,11 @@ static int execute_command(struct redis *r, bool alone)
 	r->op->result.len = len;
 	if (r->why == REDIS_ERROR)
 		return reply_error(r, r->error);
+	if (r->why == REDIS_DENIED && !atomic)
+		return reply_denied(r);
 	if (!alone || r->why == REDIS_ORDER || r->why == REDIS_BUSY)
 		return STOP;
-	return reply_error(r, limit_error(r->why));
+	return reply_error(r, stop_error(r));
 }
 
 /* ---- an operation ---------------------------------------------------------------- */
@@ -181,7 +224,8 @@ static int check_marks(struct redis *r, struct redis_str marks, bool *changed, b
 			*valid = false;
 			return 0;
 		}
-		ret = redis_peek_key(r, key, &k) ?: redis_mark(r, &k, now);
+		ret = check_key(r, PBFT_ACCESS_READ, key) ?: redis_peek_key(r, key, &k) ?:
+		      redis_mark(r, &k, now);
 		if (ret)
 			return ret;
 		*changed |= memcmp(now, p.p, PBFT_REDIS_MARK) != 0;
@@ -198,13 +242,13 @@ static int run_commands(struct redis *r, struct pbft_kv_reader *p, bool atomic, 
 	for (*done = 0; !pbft_kv_read_end(p); ++*done) {
 		if (!read_command(p, r))
 			return malformed(r);
-		ret = execute_command(r, !atomic && !*done);
+		ret = execute_command(r, atomic, !atomic && !*done);
 		if (ret)
 			break;
 	}
 	if (ret != STOP || r->why == REDIS_ORDER)
 		return ret;
-	return atomic || (!*done && r->why == REDIS_BUSY) ? refuse(r, limit_error(r->why)) : 0;
+	return atomic || (!*done && r->why == REDIS_BUSY) ? refuse(r, stop_error(r)) : 0;
 }
 
 static int commands_op(struct redis *r)
@@ -267,7 +311,7 @@ static int execute(const struct pbft_service_ops *s, struct pbft_op *op)
 	if (ret != STOP)
 		return ret;
 	op->order = op->read;
-	return op->read ? 0 : refuse(&r, limit_error(r.why));
+	return op->read ? 0 : refuse(&r, stop_error(&r));
 }
 
 const struct pbft_service_ops pbft_service_redis = {

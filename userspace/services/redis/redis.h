@@ -19,6 +19,7 @@ extern const struct pbft_service_ops pbft_service_redis;
 
 enum redis_stop_reason {
 	REDIS_ERROR,	/* r->error has the message */
+	REDIS_DENIED,	/* the client's role does not allow it: see r->denial */
 	REDIS_ORDER,	/* the command was sent as a read-only request, but must be ordered */
 	/*
 	 * The operation has reached its limit on reply size, bytes written or work. The command may
@@ -51,6 +52,7 @@ struct redis {
 	u64 computed, work_max;
 	enum redis_stop_reason why;
 	char error[160];
+	char denial[PBFT_ROLE_REFUSAL_MAX];
 	const char *name;	/* name of the current command, in lower case */
 	u32 argc;		/* number of arguments, including the command name in argv[0] */
 	struct redis_str *argv;

@@ -13,6 +13,9 @@
 
 #define MARK		"# kpbft bundle, format "
 #define FIRST_LINE	MARK "1. It has a private key: see pbftctl join."
+/* This is a comment outside the checksum, so that earlier releases still read the bundle. */
+#define RETAIN_LINE	"# Replicas join with --retain " DEFAULT_RETAIN "."
+#define CLIENT_NAME_MAX	100
 #define BUNDLE_MAX	(4u << 20)
 
 static const char *const roles[] = {
@@ -46,8 +49,9 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 	pbft_cluster_free(&c);
 	pbft_key_to_text(key, b->key);
 	len = asprintf(&text, FIRST_LINE "\nRole = %s\nKey = %s\nService = %s\nSnapshot = %s\n"
-		       "Checksum = %s\n\n%s", roles[b->role], key, b->service,
-		       b->snapshot[0] ? b->snapshot : "none", sum, b->cluster_text);
+		       "Checksum = %s\n%s\n%s", roles[b->role], key, b->service,
+		       b->snapshot[0] ? b->snapshot : "none", sum, b->retain ? RETAIN_LINE "\n" : "",
+		       b->cluster_text);
 	explicit_bzero(key, sizeof(key));
 	if (len < 0)
 		return failed(cmd, "out of memory");
@@ -100,7 +104,10 @@ static bool parse_head(struct bundle *b, char sum[17])
 		    role, key, b->service, b->snapshot, sum, &end) == 5 &&
 	     pbft_key_from_text(b->key, key) && !check_service(b->service);
 	explicit_bzero(key, sizeof(key));
-	b->cluster_text = b->text + end;
+	b->retain = !strncmp(b->text + end, RETAIN_LINE, strlen(RETAIN_LINE));
+	if (b->retain)
+		end += strlen(RETAIN_LINE);
+	b->cluster_text = b->text + end + strspn(b->text + end, " \t\n");
 	if (!strcmp(b->snapshot, "none"))
 		b->snapshot[0] = 0;
 	for (b->role = 0; ok && b->role < ARRAY_SIZE(roles); b->role++)
@@ -180,6 +187,18 @@ const char *check_service(const char *service)
 		if (!isalnum((unsigned char)*at) && !strchr("_.:/+-", *at))
 			return "the path of a service has only letters, digits and _.:/+-";
 	return strlen(service) < SERVICE_MAX ? NULL : "the path of the service is too long";
+}
+
+int check_client_name(const struct command *cmd, const char *name)
+{
+	const char *at = name;
+
+	while (isalnum((unsigned char)*at) || (at > name && *at && strchr("._-", *at)))
+		at++;
+	if (*name && !*at && at - name <= CLIENT_NAME_MAX)
+		return 0;
+	return usage_error(cmd, "\"%s\" is not the name of a client, which has up to %u letters, digits, '.', '_' and '-', and begins with a letter or digit",
+			   name, CLIENT_NAME_MAX);
 }
 
 int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], const char *machine)

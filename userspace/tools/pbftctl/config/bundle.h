@@ -10,6 +10,7 @@
 #include "tools/pbftctl/common/pbftctl.h"
 
 #define DEFAULT_PORT	"7000"
+#define DEFAULT_RETAIN	"1h"
 #define SERVICE_MAX	256
 #define ENDPOINT_MAX	160
 
@@ -24,6 +25,7 @@ struct bundle {
 	u8 key[32];
 	char service[SERVICE_MAX];		/* the argument of pbftd --service */
 	char snapshot[2 * PBFT_DIGEST_LEN + 1];	/* id of the snapshot to restore, or empty */
+	bool retain;				/* replicas run with --retain DEFAULT_RETAIN */
 	const char *cluster_text;
 	/* The last two fields are set only by bundle_read(). */
 	struct pbft_cluster cluster;
@@ -42,6 +44,8 @@ const struct pbft_node *bundle_key_owner(const struct pbft_cluster *c, const u8 
  * systemd unit. Return NULL, or an error message.
  */
 const char *check_service(const char *service);
+/* Check the @name of a client, which becomes part of the names of files and units. */
+int check_client_name(const struct command *cmd, const char *name);
 /* Copy @machine, which is HOST[:PORT], to @endpoint, and add the default port if it has none. */
 int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], const char *machine);
 /* Set @name to the file name of the bundle for the machine at @endpoint, without a directory. */

@@ -63,6 +63,8 @@ static int validate_change(const struct command *cmd, const struct pbft_change *
 	struct pbft_cluster *now, *next;
 	int rc = 0;
 
+	if (ch->cut_word && pbft_change_edits_rules(ch))
+		return failed(cmd, "a # within a word begins a comment, and could shorten a prefix: write %%23, or put a space before the comment");
 	if (pbft_change_verify(ch, c, why))
 		return failed(cmd, "%s, according to the cluster file; if that file is out of date, \"pbftctl members\" updates it", why);
 	if (pbft_change_apply(ch, c, 1, &now, &next, why))
@@ -78,6 +80,34 @@ static int validate_change(const struct command *cmd, const struct pbft_change *
 
 /* ---- change ---------------------------------------------------------------------------- */
 
+/*
+ * Append @word to @text as one token, by percent-encoding the bytes that would end it. Otherwise
+ * the prefix /a#b would grant access to all of /a.
+ */
+static size_t add_prefix(char text[STEPS_BYTES], size_t len, const char *word)
+{
+	text[len++] = ' ';
+	for (const u8 *c = (const u8 *)word; *c && len < STEPS_BYTES; c++)
+		len += snprintf(text + len, STEPS_BYTES - len,
+				*c > ' ' && *c <= '~' && *c != '#' ? "%c" : "%%%02X", *c);
+	return len;
+}
+
+/* Does the change that begins with the @len bytes of @text continue with a prefix? */
+static bool expects_prefix(const char *text, size_t len)
+{
+	char why[PBFT_REFUSAL_MAX];
+	struct pbft_change ch;
+	const bool incomplete = pbft_change_parse(&ch, text, len, why) && ch.n_steps;
+	const struct pbft_step *s = incomplete ? &ch.steps[ch.n_steps - 1] : NULL;
+	const char *last = s && s->kind && strstr(s->kind->args, "PREFIX") ?
+			   s->arg[s->kind->n_args - 1] : NULL;
+	const bool expects = last && !*last;
+
+	pbft_change_free(&ch);
+	return expects;
+}
+
 static int compose(const struct command *cmd, struct pbft_change *ch, const struct pbft_cluster *c,
 		   const char **words)
 {
@@ -85,8 +115,14 @@ static int compose(const struct command *cmd, struct pbft_change *ch, const stru
 	size_t len = sprintf(text, "cluster 0x%016" PRIx64 " epoch %u change %u", c->cfg.cluster,
 			     c->cfg.epoch, c->change + 1);
 
-	for (; *words && len < sizeof(text); words++)
-		len += snprintf(text + len, sizeof(text) - len, "\n%s", *words);
+	for (; *words && len < sizeof(text); words++) {
+		if (!expects_prefix(text, len))
+			len += snprintf(text + len, sizeof(text) - len, "\n%s", *words);
+		else if (**words)
+			len = add_prefix(text, len, *words);
+		else
+			return usage_error(cmd, "a prefix is empty: for every key, write '*'");
+	}
 	if (len >= sizeof(text))
 		return failed(cmd, "a change has at most %zu bytes: split it in two", sizeof(text) - 1);
 	return pbft_change_parse(ch, text, len, why) ? usage_error(cmd, "%s", why) : 0;
@@ -181,11 +217,17 @@ static int sign(struct signing *s, const char *key_path, const char *path)
 
 static const char *describe_step(const struct pbft_step *step)
 {
-	static char text[512];
+	static char text[512 + 3 * PBFT_PREFIX_TEXT_SIZE];
+	const char *description = step->kind->description;
 	char *out = text;
 
-	for (const char *at = step->kind->description; *at; at++)
-		out += *at == '$' ? sprintf(out, "%.100s", step->arg[*++at - '1']) : sprintf(out, "%c", *at);
+	if (step->kind == pbft_step_kind("assign") && !strcmp(step->arg[1], PBFT_NO_ROLE))
+		description = "client $1 has no role, and may read and write every key";
+	if (step->kind == pbft_step_kind("allow") && !strcmp(step->arg[2], "*"))
+		description = "the role $1 may $2 every key";
+	for (const char *at = description; *at; at++)
+		out += *at == '$' ? sprintf(out, "%.*s", PBFT_PREFIX_TEXT_SIZE, step->arg[*++at - '1']) :
+				    sprintf(out, "%c", *at);
 	return text;
 }
 
@@ -262,6 +304,11 @@ const struct command cmd_change = {
 	"  client ID PUBLICKEY    register a client\n"
 	"  revoke ID              remove a client\n"
 	"  rotate ID PUBLICKEY    replace the key of a client\n"
+	"  allow ROLE read|write PREFIX\n"
+	"                         let a role access the keys with a prefix; write includes\n"
+	"                         read; '*' is every key, and %XX is any byte\n"
+	"  disallow ROLE PREFIX   remove that rule\n"
+	"  assign CLIENT ROLE|all limit a client to a role, or lift the limit\n"
 	"  standby ENDPOINT PUBLICKEY SIGNKEY\n"
 	"                         add a standby, which gets the next free id\n"
 	"  forget STANDBY         remove a standby\n"

@@ -11,10 +11,12 @@
 #include "lockout.h"
 #include "supported.h"
 #include "session.h"
+#include "show_roles.h"
 #include "lib/membership/members.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 #define PAUSE_MS	100
+#define VERSION_WAIT	(10 * NSEC_PER_SEC)
 
 struct connection {
 	const struct command *cmd;
@@ -128,6 +130,28 @@ static int fetch(struct connection *t)
 	return rc < 0 ? failed(t->cmd, "cannot read the membership from the cluster: %s", strerror(-rc)) : rc;
 }
 
+static int fetch_version(struct connection *t)
+{
+	const int rc = call(t, pbft_members_op(&t->op, PBFT_MEMBERS_VERSION, NULL, 0));
+
+	if (!rc && t->result_len > PBFT_MEMBERS_HEAD && !t->result->code)
+		t->m.version = t->result->body[0];
+	return rc;
+}
+
+/* A new cluster enables its version soon after it begins, so wait a little if @ch needs that. */
+static int await_version(struct connection *t, const struct pbft_change *ch)
+{
+	const u64 now = now_ns();
+	const u64 until = now + min_t(u64, VERSION_WAIT, (max(t->deadline, now) - now) / 2);
+	int rc;
+
+	while (!(rc = fetch_version(t)) && !t->m.version && pbft_change_edits_rules(ch) &&
+	       now_ns() < until)
+		poll(NULL, 0, PAUSE_MS);
+	return rc;
+}
+
 /* Describe the pending membership change, or return an empty string. */
 static const char *describe_pending(const struct pbft_members *m)
 {
@@ -169,6 +193,8 @@ static void print_as_json(const struct pbft_members *m)
 	put_u64(o, "admins", c->n_admins);
 	put_u64(o, "approvals", c->approvals);
 	put_string(o, "under_way", describe_pending(m));
+	put_u64(o, "cluster_version", m->version);
+	put_roles(o, m);
 	put_json(o, "members", list);
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
 		struct json_object *member = json_object_new_object();
@@ -202,6 +228,9 @@ static int print_members(const struct pbft_members *m)
 			printf("  weight %u", c->cfg.weight[id]);
 		putchar('\n');
 	}
+	if (m->version)
+		printf("cluster version %u\n", m->version);
+	print_roles(m);
 	if (m->next)
 		puts(describe_pending(m));
 	return 0;
@@ -211,7 +240,8 @@ static int run_members(const struct command *cmd, int argc, char **argv)
 {
 	struct connection t = { .cmd = cmd };
 
-	return end(&t, begin(&t, argc, argv, NULL) ?: fetch(&t) ?: print_members(&t.m));
+	return end(&t, begin(&t, argc, argv, NULL) ?: fetch(&t) ?: fetch_version(&t) ?:
+		       print_members(&t.m));
 }
 
 /* ---- submit ---------------------------------------------------------------------------- */
@@ -223,9 +253,10 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 	const struct pbft_log_head head = { .seq = 1, .time = clock_ns(CLOCK_REALTIME) };
 	char why[PBFT_REFUSAL_MAX] = "out of memory";
 	const struct pbft_node *submitter;
-	int rc = fetch(t);
+	int rc = fetch(t) ?: await_version(t, ch);
 
 	t->waits[0] = 0;
+	then->version = t->m.version;
 	if (rc)
 		return rc;
 	if (pbft_members_decode(then, t->m.bytes, t->m.len) ||
@@ -353,7 +384,9 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 	if (own_key)
 		rc = check_new_key(&t, &then);
 	if (!rc && t.dry_run)
-		rc = print_members(&(struct pbft_members){ .now = then.next ?: then.now });
+		rc = print_members(&(struct pbft_members){
+			.now = then.next ?: then.now, .rules = then.rules, .version = then.version,
+		});
 	else if (!rc)
 		rc = (own_key ? submit_own_key(&t, &ch, &then) : submit_change(&t, &ch, &then)) ?:
 		     await_epoch(&t, &ch, &then) ?: print_members(&t.m);
@@ -391,6 +424,11 @@ const struct pbft_cluster *admin_cluster(const struct admin_session *s)
 const struct pbft_cluster *admin_pending(const struct admin_session *s)
 {
 	return s->t.m.next;
+}
+
+const struct pbft_role *admin_role(const struct admin_session *s, u32 client)
+{
+	return pbft_members_role(&s->t.m, client);
 }
 
 static int sign_alone(struct connection *t, struct pbft_change *ch, const char *path)
@@ -446,7 +484,7 @@ void admin_close(struct admin_session *s)
 const struct command cmd_members = {
 	.name = "members",
 	.args = "[-c CLUSTERFILE] [-k FILE] [--timeout SECONDS]",
-	.summary = "Print the cluster's members, and what a pending change waits for.",
+	.summary = "Print the cluster's members and roles, and what a pending change waits for.",
 	.help = CLIENT_HELP,
 	.run = run_members,
 };

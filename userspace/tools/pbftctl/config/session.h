@@ -7,6 +7,7 @@
 #ifndef PBFT_TOOLS_PBFTCTL_CONFIG_SESSION_H
 #define PBFT_TOOLS_PBFTCTL_CONFIG_SESSION_H
 
+#include "lib/membership/rules.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 struct admin_session;
@@ -20,6 +21,8 @@ int admin_open(struct admin_session **s, const struct command *cmd, const char *
 const struct pbft_cluster *admin_cluster(const struct admin_session *s);
 /* Like admin_cluster(), for the next epoch if a change is pending, and otherwise NULL. */
 const struct pbft_cluster *admin_pending(const struct admin_session *s);
+/* Like admin_cluster(), for the role of @client, which is NULL if it is unrestricted. */
+const struct pbft_role *admin_role(const struct admin_session *s, u32 client);
 /*
  * Build a membership change that consists only of @step, sign it with the key in the file
  * @admin_key, and submit it. This does not wait for a new epoch.

@@ -153,6 +153,9 @@ static int make_cluster(struct init *in)
 	} else {
 		in->text = pbft_cluster_text(&c);
 		rc = in->text ? 0 : failed(in->cmd, "out of memory");
+		if (!rc && in->snapshot.enabled && c.state_format != 2)
+			rc = failed(in->cmd, "the snapshot has cluster version %u, which needs StateFormat=2",
+				    in->snapshot.enabled);
 		pbft_cluster_free(&c);
 	}
 	free(text);
@@ -174,6 +177,7 @@ static int write_bundles(const struct init *in)
 	int rc = 0;
 
 	strcpy(b.service, in->service);
+	b.retain = !strcmp(in->service, "mvcc");
 	if (in->from)
 		hex_text(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
 	for (u32 i = 0; !rc && i < in->n; i++) {
@@ -241,7 +245,9 @@ static void report(const struct init *in)
 		printf("  %s\n", in_dir(in, name));
 	}
 	printf("The cluster begins when all have joined. Then delete the copies of these bundles.\n");
-	printf("Clients join with %s.\n", in_dir(in, CLIENTS_BUNDLE));
+	printf("Give each application's machine its own key: pbftctl invite NAME --client\n");
+	printf("%s has the operator's key, which may read and write everything.\n",
+	       in_dir(in, CLIENTS_BUNDLE));
 	printf("Keep %s safe: it controls the cluster.\n", in_dir(in, "admin.key"));
 }
 

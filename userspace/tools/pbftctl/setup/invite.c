@@ -4,6 +4,8 @@
  * member that does not vote), and writes the file that pbftctl join needs there (bundle.h). With
  * --add or --replace, it also submits the change that makes the machine a voter once it has joined.
  * Running the command again resumes with the same key, as long as that is the standby's.
+ *
+ * With --client, it registers a client instead, and assigns its role in the same change.
  */
 #include <inttypes.h>
 #include <unistd.h>
@@ -13,10 +15,13 @@
 #include "tools/pbftctl/config/directory.h"
 #include "tools/pbftctl/config/session.h"
 
+#define INVITED_IDS	1000	/* an invited client's id is this plus the number of its change */
+
 struct invite {
 	const struct command *cmd;
-	const char *dir, *replace, *service;
-	bool add;
+	const char *dir, *replace, *service, *role;
+	bool add, client;
+	u32 client_id;
 	bool joined;		/* the machine already runs as a standby, and needs no bundle */
 	char endpoint[ENDPOINT_MAX];
 	char conf[PATH_MAX], client_key[PATH_MAX], admin_key[PATH_MAX], bundle[PATH_MAX];
@@ -39,7 +44,7 @@ static int submit_step(struct invite *v, struct admin_session *s, const char *fo
 
 /*
  * Get the name of the cluster's service from --service, or else from the file clients.bundle, which
- * pbftctl init wrote.
+ * pbftctl init wrote. That file also says whether the replicas limit their history.
  */
 static int find_service(struct invite *v)
 {
@@ -50,16 +55,31 @@ static int find_service(struct invite *v)
 
 	if (wrong)
 		return usage_error(v->cmd, "--service %s: %s", v->service, wrong);
-	if (v->service) {
-		strcpy(v->b.service, v->service);
-		return 0;
-	}
 	snprintf(path, sizeof(path), "%s/" CLIENTS_BUNDLE, v->dir);
+	if (v->service)
+		strcpy(v->b.service, v->service);
+	if (v->service && access(path, R_OK))
+		return 0;
 	if (access(path, F_OK))
 		return usage_error(v->cmd, "%s is missing: name the cluster's service by --service", path);
 	rc = bundle_read(v->cmd, &b, path);
-	strcpy(v->b.service, b.service);
+	if (!v->service)
+		strcpy(v->b.service, b.service);
+	v->b.retain = !rc && b.retain && !strcmp(v->b.service, b.service);
 	bundle_free(&b);
+	return v->service ? 0 : rc;
+}
+
+static int write_bundle(struct invite *v, const struct admin_session *s, enum bundle_role role)
+{
+	char *text = pbft_cluster_text(admin_cluster(s));
+	int rc;
+
+	v->b.role = role;
+	v->b.cluster_text = text;
+	memcpy(v->b.key, v->key.key, sizeof(v->b.key));
+	rc = text ? bundle_write(v->cmd, &v->b, v->bundle) : failed(v->cmd, "out of memory");
+	free(text);
 	return rc;
 }
 
@@ -140,7 +160,6 @@ static int register_standby(struct invite *v, struct admin_session *s)
 {
 	const struct pbft_node *node = member_at(admin_cluster(s), v->endpoint);
 	bool usable;
-	char *text;
 	int rc;
 
 	if (node && node->id < admin_cluster(s)->n_replicas)
@@ -153,15 +172,7 @@ static int register_standby(struct invite *v, struct admin_session *s)
 		rc = make_key(v->cmd, &v->key) ?:
 		     submit_step(v, s, "standby %s %s %s", v->endpoint, v->key.public_key,
 				 v->key.sign_key);
-	if (rc || v->joined)
-		return rc;
-	text = pbft_cluster_text(admin_cluster(s));
-	v->b.role = BUNDLE_STANDBY;
-	v->b.cluster_text = text;
-	memcpy(v->b.key, v->key.key, sizeof(v->b.key));
-	rc = text ? bundle_write(v->cmd, &v->b, v->bundle) : failed(v->cmd, "out of memory");
-	free(text);
-	return rc;
+	return rc || v->joined ? rc : write_bundle(v, s, BUNDLE_STANDBY);
 }
 
 static bool will_vote(const struct pbft_cluster *next, const struct pbft_node *node)
@@ -180,7 +191,7 @@ static bool is_promoted(const struct admin_session *s, const struct pbft_node *n
 	       (old ? !will_vote(next, old) : next->n_replicas > admin_cluster(s)->n_replicas);
 }
 
-static int invite(struct invite *v, struct admin_session *s)
+static int invite_member(struct invite *v, struct admin_session *s)
 {
 	const struct pbft_node *node;
 	u64 voter = 0;
@@ -217,6 +228,107 @@ static void report(const struct invite *v)
 		printf("It becomes a voter if it joins within ten minutes; else repeat this command.\n");
 }
 
+/* ---- inviting a client ----------------------------------------------------------------- */
+
+/* If an earlier invite has left a bundle whose key is still valid, take its key and id. */
+static int read_old_client(struct invite *v, const struct pbft_cluster *c)
+{
+	const struct pbft_node *owner;
+	struct bundle old;
+	int rc;
+
+	if (access(v->bundle, F_OK))
+		return 0;
+	rc = bundle_read(v->cmd, &old, v->bundle);
+	if (rc || old.cluster.cfg.cluster != c->cfg.cluster || old.role != BUNDLE_CLIENT)
+		rc = failed(v->cmd, "%s exists, and is no bundle of a client of this cluster: choose another name, or move it away",
+			    v->bundle);
+	owner = rc ? NULL : bundle_key_owner(c, old.key);
+	if (owner) {
+		v->client_id = owner->id;
+		memcpy(v->key.key, old.key, sizeof(old.key));
+	}
+	bundle_free(&old);
+	return rc;
+}
+
+static int register_client(struct invite *v, struct admin_session *s)
+{
+	u32 id = INVITED_IDS + admin_cluster(s)->change + 1;
+
+	while (pbft_cluster_client(admin_cluster(s), id))
+		id++;
+	v->client_id = id;
+	if (make_key(v->cmd, &v->key))
+		return EXIT_FAILED;
+	if (!v->role)
+		return submit_step(v, s, "client %u %s", id, v->key.public_key);
+	return submit_step(v, s, "client %u %s assign %u %s", id, v->key.public_key, id, v->role);
+}
+
+static void report_client(const struct invite *v, const struct pbft_role *role)
+{
+	if (role && !role->readable.count)
+		failed(v->cmd, "warning: the role %s has no rule, so it may do nothing yet: see the step allow of pbftctl change",
+		       role->name);
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_string(o, "bundle", v->bundle);
+		put_u64(o, "client", v->client_id);
+		put_string(o, "role", role ? role->name : "");
+		print_json(o);
+		return;
+	}
+	if (role)
+		printf("Client %u has the role %s.\n", v->client_id, role->name);
+	else
+		printf("Client %u has no role, and may read and write everything.\n", v->client_id);
+	report(v);
+}
+
+static int invite_client(struct invite *v, struct admin_session *s)
+{
+	int rc = read_old_client(v, admin_cluster(s)) ?: v->client_id ? 0 : register_client(v, s);
+	const struct pbft_role *role = admin_role(s, v->client_id);
+
+	if (!rc && v->role && (!role || strcmp(role->name, v->role)))
+		return failed(v->cmd, "%s has the key of client %u, which lacks the role %s: choose another name, or use \"pbftctl change assign %u %s\"",
+			      v->bundle, v->client_id, v->role, v->client_id, v->role);
+	rc = rc ?: write_bundle(v, s, BUNDLE_CLIENT);
+	if (!rc)
+		report_client(v, role);
+	return rc;
+}
+
+/* ---- the command ----------------------------------------------------------------------- */
+
+static int prepare_client(struct invite *v, const char *machine, char name[NAME_MAX])
+{
+	char why[PBFT_REFUSAL_MAX];
+
+	if (v->add || v->replace)
+		return usage_error(v->cmd, "a client does not vote, so --client excludes --add and --replace");
+	if (v->role && pbft_role_name_check(v->role, why))
+		return usage_error(v->cmd, "--role: %s", why);
+	if (check_client_name(v->cmd, machine))
+		return EXIT_USAGE;
+	sprintf(name, "%s.bundle", machine);
+	if (!strcasecmp(name, CLIENTS_BUNDLE))
+		return usage_error(v->cmd, CLIENTS_BUNDLE " has the operator's key: choose another name");
+	return 0;
+}
+
+static int prepare_member(struct invite *v, const char *machine, char name[NAME_MAX])
+{
+	if (v->role)
+		return usage_error(v->cmd, "--role needs --client");
+	if (complete_endpoint(v->cmd, v->endpoint, machine))
+		return EXIT_USAGE;
+	bundle_name(name, v->endpoint);
+	return 0;
+}
+
 static int prepare(struct invite *v, const char *machine)
 {
 	char name[NAME_MAX];
@@ -226,9 +338,8 @@ static int prepare(struct invite *v, const char *machine)
 		return usage_error(v->cmd, "--add and --replace exclude each other");
 	if (strlen(v->dir) >= PATH_MAX - NAME_MAX - 1)
 		return usage_error(v->cmd, "the name of the directory is too long");
-	if (complete_endpoint(v->cmd, v->endpoint, machine))
+	if ((v->client ? prepare_client : prepare_member)(v, machine, name))
 		return EXIT_USAGE;
-	bundle_name(name, v->endpoint);
 	sprintf(v->conf, "%s/cluster.conf", v->dir);
 	sprintf(v->client_key, "%s/client.key", v->dir);
 	sprintf(v->admin_key, "%s/admin.key", v->dir);
@@ -251,7 +362,9 @@ static int run(const struct command *cmd, int argc, char **argv)
 	u64 deadline = now_ns() + ADMIN_TIMEOUT;
 	struct invite v = { .cmd = cmd };
 	const struct opt opts[] = {
-		{ .name = "replace", .value = &v.replace },
+		{ .name = "replace", .value = &v.replace, .claims = 1 },
+		{ .name = "client", .flag = &v.client },
+		{ .name = "role", .value = &v.role },
 		{ .name = "add", .flag = &v.add },
 		{ .name = "dir", .value = &v.dir },
 		{ .name = "service", .value = &v.service },
@@ -259,10 +372,11 @@ static int run(const struct command *cmd, int argc, char **argv)
 	};
 	struct admin_session *s = NULL;
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &machine, 1, 1) ?:
-		 prepare(&v, machine) ?: open_session(&v, &s, deadline) ?: invite(&v, s);
+		 prepare(&v, machine) ?: open_session(&v, &s, deadline) ?:
+		 (v.client ? invite_client : invite_member)(&v, s);
 
 	admin_close(s);
-	if (!rc)
+	if (!rc && !v.client)
 		report(&v);
 	explicit_bzero(&v, sizeof(v));
 	return rc;
@@ -270,11 +384,13 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_invite = {
 	.name = "invite",
-	.args = "MACHINE [--replace VOTER] [--add] [--dir DIR] [--service SERVICE] [--timeout SECONDS]",
+	.args = "MACHINE [--client] [--role ROLE] [--replace VOTER] [--add] [--dir DIR] [--service SERVICE] [--timeout SECONDS]",
 	.summary = "Create the bundle that a machine uses to join a running cluster.",
 	.help =
 	"By default the machine becomes a standby. If changes need the signatures of more than\n"
 	"one administrator, use pbftctl change instead.\n"
+	"  --client           register a client with a key of its own; MACHINE is any name\n"
+	"  --role ROLE        limit that client to what pbftctl change has allowed this role\n"
 	"  --replace VOTER    replace this voter, given by name or id, with the machine\n"
 	"  --add              add the machine as a voter\n"
 	"  --dir DIR          the directory created by pbftctl init, with cluster.conf,\n"

@@ -24,13 +24,14 @@
 #include "tools/pbftctl/config/bundle.h"
 
 #define UNIT_DIR	"/etc/systemd/system"
+#define CLIENTS_DIR	"clients"
 #define USER		"pbft"
 #define NAME_CHARS	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 #define DIR_MAX		1024
 
 struct join {
 	const struct command *cmd;
-	const char *name, *dir, *restore;
+	const char *name, *dir, *restore, *client;
 	char listen[PBFT_ENDPOINT_TEXT_LEN];
 	bool userspace;
 	struct bundle b;
@@ -39,7 +40,7 @@ struct join {
 	bool renews_key;	/* the installed key of a client was rotated or revoked since */
 	uid_t uid;		/* the user that the daemon runs as; -1: our own user */
 	gid_t gid;
-	char conf[DIR_MAX + 64], key[DIR_MAX + 64], state[DIR_MAX + 64];
+	char conf_dir[DIR_MAX + 128], conf[DIR_MAX + 192], key[DIR_MAX + 192], state[DIR_MAX + 64];
 };
 
 struct path {
@@ -102,8 +103,13 @@ static int find_paths(struct join *j)
 				   j->name, PBFT_NAME_MAX);
 	if (strlen(dir) > DIR_MAX)
 		return usage_error(j->cmd, "--dir: the name is too long");
-	sprintf(j->conf, "%s/%s.conf", dir, client ? "cluster" : j->name);
-	sprintf(j->key, "%s/%s.key", dir, client ? "client" : j->name);
+	if (j->client && !client)
+		return usage_error(j->cmd, "--client needs the bundle of a client, and this is a replica's");
+	if (j->client && check_client_name(j->cmd, j->client))
+		return EXIT_USAGE;
+	sprintf(j->conf_dir, "%s%s%s", dir, j->client ? "/" CLIENTS_DIR "/" : "", j->client ?: "");
+	sprintf(j->conf, "%s/%s.conf", j->conf_dir, client ? "cluster" : j->name);
+	sprintf(j->key, "%s/%s.key", j->conf_dir, client ? "client" : j->name);
 	sprintf(j->state, "%s/%s", j->dir ?: PBFT_STATE_DIR, j->name);
 	return 0;
 }
@@ -187,7 +193,7 @@ static int check_key(struct join *j)
 	if (same || j->renews_key)
 		return 0;
 	return failed(j->cmd, "%s has another key than the bundle: this machine has joined before; move its files away, or use %s",
-		      j->key, client ? "--dir" : "--name");
+		      j->key, client ? "--dir, or --client NAME for a further key" : "--name");
 }
 
 /* With --restore, accept an existing database only if it was restored from the same snapshot. */
@@ -241,10 +247,22 @@ static int check_machine(struct join *j)
 	return 0;
 }
 
+static int make_conf_dir(const struct join *j)
+{
+	const char *dir = j->dir ?: PBFT_CONF_DIR;
+	const int rc = make_dir(j, dir, 0755);
+	struct path clients;
+
+	if (rc || !j->client)
+		return rc;
+	sprintf(clients.s, "%s/" CLIENTS_DIR, dir);
+	return make_dir(j, clients.s, 0755) ?: make_dir(j, j->conf_dir, 0755);
+}
+
 static int install_files(const struct join *j)
 {
 	char key[PBFT_KEY_TEXT_LEN + 2];
-	int rc = make_dir(j, j->dir ?: PBFT_CONF_DIR, 0755);
+	int rc = make_conf_dir(j);
 
 	if (!rc && !exists(j->conf))
 		rc = put_file(j, j->conf, j->b.cluster_text, 0644);
@@ -395,7 +413,8 @@ static int join_replica(struct join *j)
 	char options[SERVICE_MAX + 128], command[5 * PATH_MAX] = "";
 	int rc = check_machine(j) ?: install_files(j) ?: install_state(j);
 
-	snprintf(options, sizeof(options), "--service %s%s%.80s", j->b.service,
+	snprintf(options, sizeof(options), "--service %s%s%s%.80s", j->b.service,
+		 j->b.retain ? " --retain " DEFAULT_RETAIN : "",
 		 j->listen[0] ? " --listen " : "", j->listen);
 	if (j->dir)
 		snprintf(command, sizeof(command),
@@ -446,6 +465,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		{ .name = "restore", .value = &j.restore },
 		{ .name = "listen", .parse = parse_listen, .to = j.listen },
 		{ .name = "dir", .value = &j.dir },
+		{ .name = "client", .value = &j.client },
 	};
 	const char *path = NULL;
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1) ?:
@@ -460,7 +480,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_join = {
 	.name = "join",
-	.args = "BUNDLE [--userspace] [--name NAME] [--restore SNAPSHOT] [--listen ADDRESS] [--dir DIR]",
+	.args = "BUNDLE [--userspace] [--name NAME] [--restore SNAPSHOT] [--listen ADDRESS] [--dir DIR] [--client NAME]",
 	.summary = "Install a bundle on this machine, and start its replica.",
 	.help =
 	"A client's bundle is installed as cluster.conf and client.key in " PBFT_CONF_DIR ".\n"
@@ -471,6 +491,8 @@ const struct command cmd_join = {
 	"  --listen ADDRESS    listen on this address instead of the replica's Endpoint, for\n"
 	"                      example behind NAT\n"
 	"  --dir DIR           put all files in DIR, and print the command that runs the\n"
-	"                      replica instead of using systemd\n",
+	"                      replica instead of using systemd\n"
+	"  --client NAME       install a client's bundle in " PBFT_CONF_DIR "/" CLIENTS_DIR "/NAME, as a\n"
+	"                      further key of this machine, such as that of pbft-etcd@NAME\n",
 	.run = run,
 };

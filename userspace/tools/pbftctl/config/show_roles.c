@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: GPL-2.0
+#include "show_roles.h"
+
+/* Return the lowest id above @after of a client with @role, which may be NULL, or 0 if none. */
+static u32 next_client(const struct pbft_members *m, const struct pbft_role *role, u32 after)
+{
+	for (u32 i = 0; i < m->now->n_clients; i++) {
+		const struct pbft_node *c = &m->now->clients[i];
+
+		if (c->id > after && c->id < PBFT_MEMBER_IDS && !c->removed && !c->relay &&
+		    pbft_rules_role(m->rules, c->id) == role)
+			return c->id;
+	}
+	return 0;
+}
+
+static bool is_permission_of(const struct pbft_rule *rule, const struct pbft_role *role)
+{
+	return !rule->client && !strcmp(rule->role, role->name);
+}
+
+static void print_clients(const struct pbft_members *m, const struct pbft_role *role)
+{
+	u32 id = next_client(m, role, 0);
+
+	fputs(!id ? "no client" : next_client(m, role, id) ? "clients" : "client", stdout);
+	for (; id; id = next_client(m, role, id))
+		printf(" %u", id);
+	putchar('\n');
+}
+
+void print_roles(const struct pbft_members *m)
+{
+	const struct pbft_rules *r = m->rules;
+	char text[PBFT_PREFIX_TEXT_SIZE];
+
+	if (!r)
+		return;
+	for (const struct pbft_role *role = r->role; role < r->role + r->n_roles; role++) {
+		printf("role %s: ", role->name);
+		print_clients(m, role);
+		if (!role->readable.count)
+			puts("     no rule, so no access");
+		for (const struct pbft_rule *rule = r->rule; rule < r->rule + r->n_rules; rule++)
+			if (is_permission_of(rule, role))
+				printf("     %-8s %s\n", pbft_access_name(rule->access),
+				       pbft_prefix_text(text, rule->prefix));
+	}
+	fputs("unrestricted: ", stdout);
+	print_clients(m, NULL);
+}
+
+static struct json_object *clients_json(const struct pbft_members *m, const struct pbft_role *role)
+{
+	struct json_object *list = json_object_new_array();
+
+	for (u32 id = next_client(m, role, 0); id; id = next_client(m, role, id))
+		json_object_array_add(list, json_object_new_uint64(id));
+	return list;
+}
+
+static struct json_object *prefixes_json(const struct pbft_rules *r, const struct pbft_role *role,
+					 enum pbft_access access)
+{
+	struct json_object *list = json_object_new_array();
+	char text[PBFT_PREFIX_TEXT_SIZE];
+
+	for (const struct pbft_rule *rule = r->rule; rule < r->rule + r->n_rules; rule++)
+		if (is_permission_of(rule, role) && rule->access == access)
+			json_object_array_add(list, json_object_new_string(pbft_prefix_text(text, rule->prefix)));
+	return list;
+}
+
+void put_roles(struct json_object *o, const struct pbft_members *m)
+{
+	struct json_object *list = json_object_new_array();
+
+	put_json(o, "roles", list);
+	put_json(o, "unrestricted", clients_json(m, NULL));
+	for (u32 i = 0; m->rules && i < m->rules->n_roles; i++) {
+		const struct pbft_role *role = &m->rules->role[i];
+		struct json_object *entry = json_object_new_object();
+
+		put_string(entry, "name", role->name);
+		put_json(entry, "read", prefixes_json(m->rules, role, PBFT_ACCESS_READ));
+		put_json(entry, "write", prefixes_json(m->rules, role, PBFT_ACCESS_WRITE));
+		put_json(entry, "clients", clients_json(m, role));
+		json_object_array_add(list, entry);
+	}
+}

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Prints the roles of a cluster, with their rules and clients. */
+#ifndef PBFT_TOOLS_PBFTCTL_CONFIG_SHOW_ROLES_H
+#define PBFT_TOOLS_PBFTCTL_CONFIG_SHOW_ROLES_H
+
+#include "lib/membership/members.h"
+#include "tools/pbftctl/common/pbftctl.h"
+
+void print_roles(const struct pbft_members *m);
+/* Add the fields "roles" and "unrestricted" to @o. */
+void put_roles(struct json_object *o, const struct pbft_members *m);
+
+#endif /* PBFT_TOOLS_PBFTCTL_CONFIG_SHOW_ROLES_H */
