@@ -52,12 +52,14 @@ static bool allows(const struct pbft_role *role, struct need n)
 bool pbft_access_refuse(struct pbft_op *op, enum pbft_handler handler)
 {
 	const struct need n = need_of(op->st, handler, op->data, op->len);
-	char text[PBFT_ROLE_REFUSAL_MAX];
+	char text[2 + PBFT_ROLE_REFUSAL_MAX];
 
 	if (allows(op->role, n))
 		return false;
-	pbft_role_refusal(text, op->role, n.access, n.what, n.key ?: "", n.len);
-	pbft_op_refuse(op, text);
+	text[0] = PBFT_KV_INVALID;
+	text[1] = PBFT_KV_DENIED;
+	pbft_role_refusal(text + 2, op->role, n.access, n.what, n.key ?: "", n.len);
+	pbft_op_refuse(op, pbft_service_of(op->st)->confines ? text : text + 2);
 	return true;
 }
 

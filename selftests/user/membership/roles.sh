@@ -8,7 +8,7 @@
 
 export PBFT_CLUSTER=cluster/cluster.conf PBFT_KEY=cluster/client.key
 pg() { pbft-kv -c "${pg_conf:-pg/cluster.conf}" -k pg/client.key -t 120 "$@"; }
-denied() { exits 1 "the role pg has no $1 permission" pg "$2" "$3" ${4+"$4"}; }
+denied() { exits 3 "the role pg has no $1 permission" pg "$2" "$3" ${4+"$4"}; }
 roles() { pbftctl members "$@" | sed -n '/^role/,$p' | tr -s ' \n' ' '; }
 bad_step() { pattern=$1 && shift && exits 1 "$pattern" pbftctl change "$@"; }
 
@@ -31,7 +31,7 @@ check_is "and reads what it may" "$(pg get '/a #é1')" shared
 check "it cannot write that" denied write put '/a #é1' x
 check "nor read another key" denied read get /a
 check "nor list one" denied read list /
-check "a refused write is not confirmed as logged" exits 1 'no write perm' pg put --logged /a x
+check "a refused write is not confirmed as logged" exits 3 'no write perm' pg put --logged /a x
 check_is "the refusals have changed nothing" "$(app get /a)" secret
 
 # ---- invitations
@@ -47,7 +47,7 @@ ctl invite web --client --role web
 check "invite warns of a role without rules" grep -q 'web has no rule' err
 check "a second key replaces no other" exits 1 '--client NAME' pbftctl join cluster/web.bundle --dir pg
 check "join --client installs it beside the first" ctl join cluster/web.bundle --dir pg --client web
-check "its role may do nothing" exits 1 'role web has no read' \
+check "its role may do nothing" exits 3 'role web has no read' \
 	pbft-kv -c pg/clients/web/cluster.conf -k pg/clients/web/client.key -t 120 get /pg/k
 agree revoke 1003
 check_is "a revoked client loses its role" "$(roles)" "$shown client 100 "

@@ -62,6 +62,7 @@ enum pbft_kv_why {
 	PBFT_KV_LONG = 3,	/* the key exceeds this service's limit */
 	PBFT_KV_LARGE = 4,	/* the result exceeds the limit for unregistered clients */
 	PBFT_KV_MVCC = 5,	/* key or value too large for this API: use <pbft/mvcc.h> */
+	PBFT_KV_DENIED = 6,	/* the client's role forbids it; PBFT_DENIED_TEXT follows */
 };
 
 /*
@@ -110,7 +111,8 @@ static inline bool pbft_is_busy_text(const void *result, size_t len)
 
 /*
  * The beginning of the result with which replicas refuse an operation that the client's role does
- * not allow, in any service. The rest names the role and the missing permission.
+ * not allow. The rest names the role and the missing permission. For a key-value operation, the
+ * bytes PBFT_KV_INVALID and PBFT_KV_DENIED come first.
  */
 #define PBFT_DENIED_TEXT	"permission denied: "
 

@@ -279,6 +279,8 @@ const char *pbft_kv_refusal(const void *result, u32 len)
 	static __thread char denied[264];
 	const u8 *b = result;
 
+	if (b && len > 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_DENIED)
+		return pbft_escape(denied, sizeof(denied), b + 2, len - 2);
 	if (b && pbft_is_denied_text(b, len))
 		return pbft_escape(denied, sizeof(denied), b, len);
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_FULL)
