@@ -227,6 +227,11 @@ int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client);
  */
 void pbft_mvcc_close(struct pbft_mvcc *mvcc);
 /*
+ * Like pbft_mvcc_strerror(), but for PBFT_MVCC_DENIED name the role and the permission that the
+ * latest such request lacked. Call it in the request's callback, or right after pbft_mvcc_call().
+ */
+const char *pbft_mvcc_explain(const struct pbft_mvcc *mvcc, int err);
+/*
  * Limit the memory of one response to @bytes. A larger response fails with -EFBIG, and so does a
  * watch that reaches a revision whose events exceed the limit. The default is SIZE_MAX.
  */

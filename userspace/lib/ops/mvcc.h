@@ -115,6 +115,12 @@ static inline bool mvcc_contains(const struct mvcc_range *r, struct pbft_slice k
 	return mvcc_cmp(key, r->key) >= 0 && !mvcc_is_past(r, key);
 }
 
+/* Does @a end after @b? Both must have an explicit end. */
+static inline bool mvcc_ends_later(const struct mvcc_range *a, const struct mvcc_range *b)
+{
+	return !mvcc_is_unbounded(b) && (mvcc_is_unbounded(a) || mvcc_cmp(a->end, b->end) > 0);
+}
+
 /* A decoder. After the input has ended early, @bad is set and all fields read as zero. */
 struct mvcc_reader {
 	const u8 *p;

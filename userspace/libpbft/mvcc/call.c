@@ -77,6 +77,11 @@ void mvcc_call_finish(struct mvcc_call *c, int err)
 	done(arg, err, err ? NULL : &c->response);
 }
 
+void mvcc_call_fail_result(struct mvcc_call *c, int err)
+{
+	mvcc_call_finish(c, err > 0 && c->encoded.writes ? -ENODATA : err);
+}
+
 /* Before cluster version 3 there are no long keys, so truncated bounds select the same keys. */
 static void restart_truncated(struct mvcc_call *c)
 {
@@ -120,7 +125,7 @@ static void committed(struct mvcc_task *t, void *arg, int err, struct mvcc_reade
 	struct mvcc_reader one = { 0 };
 
 	if (err != MVCC_BUSY)
-		executed(t, NULL, err ?: mvcc_unpack(r, &one), &one);
+		executed(t, NULL, err ?: mvcc_note_denial(t->m, mvcc_unpack(r, &one), &one), &one);
 	else if (commit(to_call(t)))
 		mvcc_call_finish(to_call(t), -ENOMEM);
 }
@@ -214,7 +219,7 @@ bool mvcc_call_may_grow(struct mvcc_call *c, bool complete, void (*resume)(struc
 	if (c->resume)
 		list_move_tail(&c->waiting, &c->task.m->wait_to_grow);
 	else if (err)
-		mvcc_call_finish(c, err > 0 && c->encoded.writes ? -ENODATA : err);
+		mvcc_call_fail_result(c, err);
 	return !err;
 }
 

@@ -24,6 +24,7 @@ static const char *const messages[] = {
 	[PBFT_MVCC_LEASE_FULL] =
 		"the lease has too many keys: the limit is 16777216 (16384 before cluster version 3)",
 	[PBFT_MVCC_OTHER_SERVICE] = "the cluster does not run the service mvcc (pbftd --service mvcc)",
+	[PBFT_MVCC_DENIED] = PBFT_DENIED_TEXT "the client's role does not allow the request",
 };
 
 const char *pbft_mvcc_strerror(int err)
@@ -42,4 +43,16 @@ const char *pbft_mvcc_strerror(int err)
 	default:
 		return pbft_client_strerror(err);
 	}
+}
+
+int mvcc_note_denial(struct pbft_mvcc *m, int err, const struct mvcc_reader *r)
+{
+	if (err == PBFT_MVCC_DENIED)
+		snprintf(m->denial, sizeof(m->denial), "%.*s", (int)r->left, r->p);
+	return err;
+}
+
+const char *pbft_mvcc_explain(const struct pbft_mvcc *m, int err)
+{
+	return m && err == PBFT_MVCC_DENIED && *m->denial ? m->denial : pbft_mvcc_strerror(err);
 }

@@ -36,7 +36,9 @@ static void stop(struct mvcc_poller *f)
 
 static void finish(struct mvcc_poller *f, int err, u64 resume)
 {
-	if (err)
+	if (err == PBFT_MVCC_DENIED)
+		mvcc_watches_check(f->task.m->watches);
+	else if (err)
 		mvcc_watches_fail(f, err, resume);
 	stop(f);
 }
@@ -70,6 +72,8 @@ static void poll_events(struct mvcc_poller *f)
 	mvcc_put(&w, rest ? f->at.rev : f->through, 8);
 	mvcc_put(&w, rest ? 0 : f->task.m->client->batch, 8);
 	mvcc_put_range(&w, f->span.range.key, f->span.range.end);
+	if (f->permissions)
+		mvcc_put(&w, f->permissions, 8);
 	f->sent_at = now_ns();
 	if (mvcc_send(&f->task, mode_of(f), MVCC_OP_EVENTS, &w, page_arrived, NULL))
 		finish(f, -ENOMEM, 0);
@@ -221,6 +225,7 @@ void mvcc_poller_start(struct mvcc_poller *f, struct pbft_mvcc *m, u64 now)
 
 	f->state = MVCC_POLLER_READS;
 	f->at = (struct mvcc_pos){ f->after + 1, 0 };
+	f->permissions = m->watches->permissions;
 	f->replies = 0;
 	f->watched = false;
 	f->arena = (struct mvcc_arena){ .limit = m->memory_limit };

@@ -70,6 +70,7 @@ struct pbft_mvcc {
 	struct list_head wait_to_grow;
 
 	struct mvcc_watches *watches;	/* NULL until the first watch is opened */
+	char denial[PBFT_ROLE_REFUSAL_MAX];	/* the reason for the latest PBFT_MVCC_DENIED */
 };
 
 /* ---- queue.c --------------------------------------------------------------------- */
@@ -102,6 +103,9 @@ int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one);
 #define MVCC_FIELDS	{ (u8[MVCC_FIELDS_MAX]) { 0 }, MVCC_FIELDS_MAX, 0 }
 #define MVCC_FIELDS_MAX	(64 + 2 * MVCC_SHORT_BOUND_MAX)
 #define MVCC_LONG_FIELDS_MAX	(64 + 2 * MVCC_BOUND_MAX)
+
+/* If @err is PBFT_MVCC_DENIED, keep its reason, which is in @r (error.c). Return @err. */
+int mvcc_note_denial(struct pbft_mvcc *m, int err, const struct mvcc_reader *r);
 
 /* ---- memory of results (arena.c) ---------------------------------------------------- */
 
@@ -232,9 +236,11 @@ static inline struct mvcc_call *to_call(struct mvcc_task *t)
 	return container_of(t, struct mvcc_call, task);
 }
 
-/* Send the request again from its start. This and the next three functions may free @c. */
+/* Send the request again from its start. This and the next four functions may free @c. */
 void mvcc_call_restart(struct mvcc_call *c);
 void mvcc_call_finish(struct mvcc_call *c, int err);
+/* The request has executed, so a write must not report an error that promises no change. */
+void mvcc_call_fail_result(struct mvcc_call *c, int err);
 /*
  * Ask whether the response may grow by the values of c->fetch, and further unless it is then
  * @complete. If not, either @resume is called later or the call has ended.

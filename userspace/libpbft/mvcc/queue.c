@@ -155,7 +155,7 @@ static void finish_op(struct flight *f, int err, struct mvcc_reader *r)
 	list_del(&op->node);
 	if (op->task) {
 		list_del(&op->of_task);
-		op->fn(op->task, op->arg, code, &one);
+		op->fn(op->task, op->arg, mvcc_note_denial(op->task->m, code, &one), &one);
 	}
 	free(op);
 }

@@ -105,7 +105,7 @@ static void fail(struct mvcc_call *c, int err)
 	if (err == PBFT_MVCC_COMPACTED && !c->encoded.writes)
 		mvcc_call_restart(c);
 	else
-		mvcc_call_finish(c, err > 0 && c->encoded.writes ? -ENODATA : err);
+		mvcc_call_fail_result(c, err);
 }
 
 static void values_fetched(struct mvcc_task *t, int err)

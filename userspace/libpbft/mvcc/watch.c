@@ -17,7 +17,7 @@ void mvcc_watch_leave_group(struct pbft_mvcc_watch *w)
 /* Only a live watch is in the index and in a list, so that the others cost nothing. */
 static void update_live(struct pbft_mvcc_watch *w)
 {
-	const bool live = w->cursor.next && !w->paused && !w->ended && !w->closed;
+	const bool live = w->checked && !w->paused && !w->ended && !w->closed;
 	struct mvcc_watches *ws = w->task.m->watches;
 
 	if (live == w->cursor.live)
@@ -52,32 +52,91 @@ bool mvcc_watch_notify(struct pbft_mvcc_watch *w, int err, const struct pbft_mvc
 	return false;
 }
 
-static void created(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+static void check_soon(struct pbft_mvcc_watch *w)
+{
+	w->checked = false;
+	update_live(w);
+	list_move_tail(&w->task.node, &w->task.m->tasks);
+	mvcc_task_set_timer(&w->task, 0);
+}
+
+void mvcc_watches_check(struct mvcc_watches *ws)
+{
+	struct pbft_mvcc_watch *w;
+
+	list_for_each_entry(w, &ws->all, node)
+		if (w->checked && !w->ended)
+			check_soon(w);
+}
+
+static void fail(struct pbft_mvcc_watch *w, int err, u64 resume)
+{
+	const struct pbft_mvcc_update u = {
+		.revision = pbft_mvcc_watch_revision(w), .compacted = resume,
+	};
+
+	mvcc_watch_notify(w, err, &u);
+}
+
+static void created(struct pbft_mvcc_watch *w, const struct pbft_mvcc_update *u, u64 resume)
+{
+	w->task.m->revision = max_t(u64, w->task.m->revision, u->revision);
+	w->cursor.next = w->start ?: (u64)u->revision + 1;
+	if (mvcc_watch_notify(w, 0, u) && resume)
+		fail(w, PBFT_MVCC_COMPACTED, resume);
+}
+
+/* @range is NULL unless the request has named the watch's range. */
+static void status_arrived(struct mvcc_task *t, void *range, int err, struct mvcc_reader *r)
 {
 	struct pbft_mvcc_watch *w = container_of(t, struct pbft_mvcc_watch, task);
-	struct pbft_mvcc_update u = { .created = !err, .revision = mvcc_get(r, 8) };
-	struct pbft_mvcc *m = t->m;
-	u64 resume;
+	struct pbft_mvcc_update u = { .created = true, .revision = mvcc_get(r, 8) };
+	struct mvcc_watches *ws = t->m->watches;
+	u64 resume, permissions;
 
 	u.compacted = mvcc_get(r, 8);
 	mvcc_get(r, 8);		/* the store's size */
 	resume = mvcc_get(r, 8);
-	err = err ?: r->bad ? -EBADMSG : 0;
-	list_move_tail(&t->node, &m->dormant);
-	if (!err) {
-		m->revision = max_t(u64, m->revision, u.revision);
-		w->cursor.next = w->start ?: (u64)u.revision + 1;
+	list_move_tail(&t->node, &t->m->dormant);
+	if (err || r->bad) {
+		fail(w, err ?: -EBADMSG, 0);
+		return;
 	}
-	if (mvcc_watch_notify(w, err, &u) && !err && resume) {
-		u = (struct pbft_mvcc_update){ .revision = w->cursor.next - 1, .compacted = resume };
-		mvcc_watch_notify(w, PBFT_MVCC_COMPACTED, &u);
-	}
+	mvcc_get(r, 1);		/* whether it is full; from here on, fields may be missing */
+	permissions = mvcc_get(r, 8);
+	if (permissions != ws->permissions)
+		mvcc_watches_check(ws);
+	ws->permissions = permissions;
+	w->checked = !permissions || range;
+	if (!w->checked)
+		check_soon(w);
+	else if (w->cursor.next)
+		update_live(w);
+	else
+		created(w, &u, resume);
 }
 
-/* The user closed the client without closing the watch first, so close the watch here. */
-static void abandon(struct mvcc_task *t, u64 now)
+/* Only a client with a role names the range, which replicas refuse before cluster version 3. */
+static int send_status(struct pbft_mvcc_watch *w)
 {
-	pbft_mvcc_watch_close(container_of(t, struct pbft_mvcc_watch, task));
+	struct mvcc_range *range = w->task.m->watches->permissions ? &w->cursor.span.range : NULL;
+	struct pbft_kv_writer fields = MVCC_FIELDS;
+
+	mvcc_put(&fields, w->start, 8);
+	if (range)
+		mvcc_put_range(&fields, range->key, range->end);
+	return mvcc_send(&w->task, MVCC_READ, PBFT_MVCC_STATUS, &fields, status_arrived, range);
+}
+
+/* Check the watch, or close it if the user has closed the client without doing so. */
+static void watch_timer(struct mvcc_task *t, u64 now)
+{
+	struct pbft_mvcc_watch *w = container_of(t, struct pbft_mvcc_watch, task);
+
+	if (t->m->closing)
+		pbft_mvcc_watch_close(w);
+	else if (send_status(w))
+		fail(w, -ENOMEM, 0);
 }
 
 static int prepare_watches(struct pbft_mvcc *m)
@@ -87,6 +146,7 @@ static int prepare_watches(struct pbft_mvcc *m)
 	m->watches = calloc(1, sizeof(*m->watches));
 	if (!m->watches)
 		return -ENOMEM;
+	INIT_LIST_HEAD(&m->watches->all);
 	INIT_LIST_HEAD(&m->watches->cursors);
 	INIT_LIST_HEAD(&m->watches->members);
 	list_add(&m->watches->group.node, &m->watches->cursors);
@@ -119,7 +179,6 @@ int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *m, st
 			 struct pbft_slice end, s64 start, u32 flags, pbft_mvcc_watch_fn fn, void *arg)
 {
 	struct pbft_mvcc_watch *w;
-	struct pbft_kv_writer fields = MVCC_FIELDS;
 
 	if (!watch || !m || !fn || start < 0 || flags & ~PBFT_MVCC_PREV_KV ||
 	    (key.len && !key.data) || (end.len && !end.data))
@@ -133,9 +192,9 @@ int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *m, st
 	w->start = start;
 	w->fn = fn;
 	w->arg = arg;
-	mvcc_task_start(&w->task, m, abandon);
-	mvcc_put(&fields, start, 8);
-	if (mvcc_send(&w->task, MVCC_READ, PBFT_MVCC_STATUS, &fields, created, NULL)) {
+	mvcc_task_start(&w->task, m, watch_timer);
+	list_add_tail(&w->node, &m->watches->all);
+	if (send_status(w)) {
 		pbft_mvcc_watch_close(w);
 		return -ENOMEM;
 	}
@@ -148,6 +207,7 @@ void pbft_mvcc_watch_close(struct pbft_mvcc_watch *w)
 	if (!w)
 		return;
 	mvcc_task_end(&w->task);
+	list_del(&w->node);
 	w->closed = true;
 	update_live(w);
 	if (w != w->task.m->watches->calling)

@@ -11,6 +11,9 @@
  *
  * The watches that are up to date form the *group*, which has one position for all of them. A page
  * costs only those members that have an event in it, which leave the group to receive it.
+ *
+ * The replicas leave out the events that the client's role may not read. So a watch is live only if
+ * they have confirmed its range under the same permissions that the polls name.
  */
 #ifndef PBFT_LIBPBFT_MVCC_WATCH_H
 #define PBFT_LIBPBFT_MVCC_WATCH_H
@@ -43,17 +46,19 @@ struct mvcc_cursor {
 	u64 sync;		/* see pbft_mvcc_watch_sync() */
 	u32 flags;
 	enum mvcc_poll_kind needs;	/* set if the last poller could not serve revision @next */
-	bool live;		/* created, and neither paused, ended nor closed */
+	bool live;		/* checked, and neither paused, ended nor closed */
 	struct mvcc_span span;
 };
 
 struct pbft_mvcc_watch {
-	struct mvcc_task task;	/* sends the read that creates the watch */
+	struct mvcc_task task;	/* sends the read that creates or checks the watch */
+	struct list_head node;	/* in watches->all */
 	struct pbft_interval keys;	/* in watches->index while the watch is live */
 	u64 start;
 	/* The watch has no event outside of these indexes of the page that is being delivered. */
 	size_t first, last;
 	bool member;		/* the group's cursor stands for @cursor */
+	bool checked;		/* the client may read the range, under watches->permissions */
 	bool paused, ended, closed;
 	pbft_mvcc_watch_fn fn;
 	void *arg;
@@ -78,6 +83,7 @@ struct mvcc_poller {
 	/* Replicas answer this poll only once they have reached this revision. */
 	u64 through;
 	struct mvcc_pos at;	/* history position up to which events have arrived */
+	u64 permissions;	/* those of the watches when this poller started */
 	u64 sent_at;
 	u32 replies;
 	bool watched;		/* some watch covers an event of the page */
@@ -90,6 +96,8 @@ struct mvcc_poller {
 
 struct mvcc_watches {
 	struct mvcc_task task;		/* its timer is mvcc_watches_plan() */
+	struct list_head all;
+	u64 permissions;		/* a digest of what the role may read; 0 without a role */
 	struct pbft_interval *index;
 	u32 with_prev;			/* how many watches of @index have PBFT_MVCC_PREV_KV */
 	/* The group's cursor, then those of the other live watches, least recently served first. */
@@ -114,6 +122,8 @@ static inline void mvcc_watches_reschedule(struct mvcc_watches *ws)
 /* ---- watch.c ---------------------------------------------------------------------- */
 
 void mvcc_watch_leave_group(struct pbft_mvcc_watch *w);
+/* The client's permissions have changed. Suspend all watches until they are checked again. */
+void mvcc_watches_check(struct mvcc_watches *ws);
 /* Run the watch's callback. Return false if that has closed and so freed the watch. */
 bool mvcc_watch_notify(struct pbft_mvcc_watch *w, int err, const struct pbft_mvcc_update *u);
 

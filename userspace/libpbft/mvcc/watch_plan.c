@@ -35,21 +35,16 @@ static u32 span_all(struct mvcc_span *s, const struct mvcc_watches *ws)
 	return ws->with_prev ? PBFT_MVCC_PREV_KV : 0;
 }
 
-static bool ends_later(const struct mvcc_range *a, const struct mvcc_range *b)
-{
-	return !mvcc_is_unbounded(b) && (mvcc_is_unbounded(a) || mvcc_cmp(a->end, b->end) > 0);
-}
-
 static bool covers(const struct mvcc_range *outer, const struct mvcc_range *inner)
 {
-	return mvcc_cmp(inner->key, outer->key) >= 0 && !ends_later(inner, outer);
+	return mvcc_cmp(inner->key, outer->key) >= 0 && !mvcc_ends_later(inner, outer);
 }
 
 static void extend(struct mvcc_range *outer, const struct mvcc_range *inner)
 {
 	if (mvcc_cmp(inner->key, outer->key) < 0)
 		outer->key = inner->key;
-	if (ends_later(inner, outer))
+	if (mvcc_ends_later(inner, outer))
 		outer->end = inner->end;
 }
 
@@ -58,7 +53,7 @@ bool mvcc_poller_fits(const struct mvcc_poller *f, const struct mvcc_cursor *c)
 	if (f->state == MVCC_POLLER_FREE || (f->state == MVCC_POLLER_HAS_PAGE && c->next >= f->at.rev))
 		return false;
 	return c->live && f->after < c->next && !(c->flags & ~f->flags) &&
-	       covers(&f->span.range, &c->span.range);
+	       f->permissions == f->task.m->watches->permissions && covers(&f->span.range, &c->span.range);
 }
 
 /*

@@ -17,8 +17,8 @@ pbft.service. Clients need the library libpbft.so.0, and services do not.
 import importlib
 from typing import TYPE_CHECKING
 
-from .errors import (Canceled, Compacted, ConfigurationError, Error, LeaseNotFound, LockLost,
-                     Refused, Replaced, Timeout, UnexpectedAnswer)
+from .errors import (Canceled, Compacted, ConfigurationError, Denied, Error, LeaseNotFound,
+                     LockLost, Refused, Replaced, Timeout, UnexpectedAnswer)
 
 if TYPE_CHECKING:
     from .aio import AsyncClient
@@ -27,9 +27,9 @@ if TYPE_CHECKING:
                        lease_of, mod_revision, value, version)
 
 __all__ = ["AsyncClient", "Canceled", "Client", "Compacted", "ConfigurationError", "Delete",
-           "Error", "Event", "Get", "LeaseNotFound", "LeaseStatus", "LockLost", "Put", "Record",
-           "Refused", "Replaced", "Result", "Timeout", "Txn", "UnexpectedAnswer", "create_revision",
-           "lease_of", "mod_revision", "value", "version"]
+           "Denied", "Error", "Event", "Get", "LeaseNotFound", "LeaseStatus", "LockLost", "Put",
+           "Record", "Refused", "Replaced", "Result", "Timeout", "Txn", "UnexpectedAnswer",
+           "create_revision", "lease_of", "mod_revision", "value", "version"]
 
 
 def __getattr__(name: str) -> object:

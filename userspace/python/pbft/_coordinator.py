@@ -21,8 +21,8 @@ from . import _structs as c
 from . import mvcc
 from ._bytes import Data
 from ._library import NEVER, library, nanoseconds
-from .errors import (Canceled, Compacted, ConfigurationError, Error, LeaseNotFound, LockLost,
-                     Refused, Timeout, UnexpectedAnswer)
+from .errors import (Canceled, Compacted, ConfigurationError, Denied, Error, LeaseNotFound,
+                     LockLost, Refused, Timeout, UnexpectedAnswer)
 
 T = TypeVar("T")
 
@@ -36,6 +36,7 @@ _FUNCTIONS = {
     "deadline": (c_uint64, [c_void_p]),
     "poll": (c_int, [c_void_p, c_uint64]),
     "strerror": (ctypes.c_char_p, [c_int]),
+    "explain": (ctypes.c_char_p, [c_void_p, c_int]),
     "submit": (c_int, [c_void_p, POINTER(c.Request), c_uint64, _DONE, c_void_p]),
     "response_free": (None, [POINTER(c.Response)]),
     "watch_open": (c_int, [_HANDLE, c_void_p, c.Slice, c.Slice, c_int64, ctypes.c_uint32, _UPDATED,
@@ -54,7 +55,7 @@ _FUNCTIONS = {
 # exceeds a limit raises ValueError.
 _CLASSES: dict[int, Callable[[str], Exception]] = {
     **dict.fromkeys((1, 2, 3, 4, 5, 7, 14), ValueError),
-    9: Compacted, 12: LeaseNotFound, 16: UnexpectedAnswer,
+    9: Compacted, 12: LeaseNotFound, 16: UnexpectedAnswer, 17: Denied,
 }
 _QUEUE_EVENTS, _QUEUE_BYTES = 1024, 4 << 20     # a watch pauses when this much is unread
 
@@ -255,7 +256,7 @@ class Coordinator:
     def error(self, err: int) -> Exception:
         if err < 0 and isinstance(self._explain(err), (Timeout, Canceled)):
             return self._explain(err)
-        message = self.call("strerror", err).decode()
+        message = self.call("explain", self._handle, err).decode()
         return _CLASSES.get(err, Refused)(message) if err > 0 else type(self._explain(err))(message)
 
     def check(self, err: int) -> None:

@@ -11,7 +11,7 @@ from ._bytes import (KEY_MAX, LONG_KEY, LONG_VALUE, OPERATION_MAX, VALUE_MAX, Da
                      to_bytes)
 from ._library import library
 from ._session import Answer, Logged, Way
-from .errors import Error, Refused, UnexpectedAnswer
+from .errors import Denied, Error, Refused, UnexpectedAnswer
 
 T = TypeVar("T")
 
@@ -28,7 +28,7 @@ class Operation(Generic[T]):
 
     def result(self, answer: Answer) -> T:
         """Return the decoded result, or raise the error that it reports."""
-        if isinstance(answer, Refused):
+        if isinstance(answer, Refused) and not isinstance(answer, Denied):
             result = answer.result
             if result[:1] != bytes([_INVALID]):
                 raise _unexpected()

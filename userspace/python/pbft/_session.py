@@ -12,7 +12,7 @@ from typing import Callable, Optional, Union
 from ._bytes import LONG_OPERATION, OPERATION_MAX, printable
 from ._coordinator import Coordinator
 from ._library import DONE, library, nanoseconds
-from .errors import Canceled, ConfigurationError, Error, Refused, Replaced, Timeout
+from .errors import Canceled, ConfigurationError, Denied, Error, Refused, Replaced, Timeout
 
 Path = Union[str, "os.PathLike[str]"]
 Answer = Union[bytes, Error]            # an operation's result, or the exception to raise
@@ -239,7 +239,10 @@ class Session:
             done(Logged())
             return
         data = ctypes.string_at(result, size) if result else b""
-        done(Refused(f"refused: {printable(data)}", data) if status else data)
+        if status and data.startswith(b"permission denied: the role "):
+            done(Denied(printable(data), data))
+        else:
+            done(Refused(f"refused: {printable(data)}", data) if status else data)
 
     def _error(self, err: int) -> Error:
         why = self._lib.pbft_client_explain(self._client, err).decode(errors="replace")

@@ -39,6 +39,10 @@ class Refused(Error):
         self.result = result            # the raw bytes of the service's refusal
 
 
+class Denied(Refused):
+    """The client's role lacks a permission. The message names both."""
+
+
 class Compacted(Refused):
     """The requested revision has been compacted.
 

@@ -17,6 +17,8 @@
 #define PURGE_EVERY	16
 #define PURGE_BYTES	(4u << 20)	/* max. bytes of values to purge at a time */
 
+static const struct pbft_slice no_key = { "", 0 };
+
 void mvcc_release(struct mvcc *m)
 {
 	struct mvcc_meta *meta = &m->meta;
@@ -51,6 +53,8 @@ int mvcc_op_compact(struct mvcc *m, struct mvcc_reader *r)
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
+	if (!mvcc_may_key(m, PBFT_ACCESS_WRITE, no_key))
+		return mvcc_deny(m, PBFT_ACCESS_WRITE, "*, which a compaction needs", NULL);
 	if (revision < 0 || (m->meta.compacted && (u64)revision <= m->meta.compacted))
 		return PBFT_MVCC_COMPACTED;
 	if ((u64)revision > m->revision)
@@ -58,6 +62,29 @@ int mvcc_op_compact(struct mvcc *m, struct mvcc_reader *r)
 	mvcc_compact(m, revision);
 	mvcc_put(m->out, m->revision, 8);
 	return 0;
+}
+
+/*
+ * A compaction keeps the versions that its own revision has replaced. If that revision has deleted
+ * what fills the store, no write can follow, and the store would stay full. So add a revision whose
+ * only event has the empty key, which nobody sees, and compact to that.
+ */
+int mvcc_compact_last_deletion(struct mvcc *m)
+{
+	struct mvcc_version old;
+	struct mvcc_event e;
+	int err;
+
+	if (!m->v3 || m->meta.compacted != m->revision || !mvcc_is_full(m))
+		return 0;
+	err = mvcc_event(m, (struct mvcc_pos){ m->revision, 0 }, &e);
+	if (err || e.v.version || !e.key.len)
+		return err == -ENOENT ? 0 : err;
+	err = mvcc_head(m, no_key, &old) ?: mvcc_append(m, no_key, &old, NULL, 0);
+	mvcc_commit(m);
+	m->meta.releasing = 0;
+	mvcc_compact(m, m->revision);
+	return err;
 }
 
 bool mvcc_has_history_to_purge(const struct mvcc *m)

@@ -11,9 +11,11 @@
  * up to the later of the two are called due, and the reply covers them. If no due event is in the
  * key range, the poll waits for the first event that is. The reply then extends to the end of that
  * event's batch.
+ *
+ * A poll spans several watches, and so may cover keys that the client's role cannot read. Their
+ * events are left out. So that no watch misses events unawares, such a poll must name the digest of
+ * the permissions under which the client has checked its watches (status.c).
  */
-#include "apply/cluster_version.h"
-#include "apply/recent.h"
 #include "mvcc.h"
 
 /*
@@ -36,6 +38,9 @@ struct poll {
 	 */
 	u64 revision, batch;
 	struct mvcc_range range;
+	/* The parts of @range that the client may read, in ascending order. */
+	struct mvcc_range part[PBFT_ROLE_PREFIXES_MAX];
+	u32 parts;
 
 	u64 last;		/* the last revision whose events in the range have all been written */
 	struct mvcc_pos end;	/* history position at which the reply ends */
@@ -44,6 +49,40 @@ struct poll {
 	/* The reply was cut short by a limit, so the client should poll again at once. */
 	bool more;
 };
+
+static bool overlaps(const struct mvcc_range *a, const struct mvcc_range *b)
+{
+	return mvcc_contains(a, b->key) || mvcc_contains(b, a->key);
+}
+
+/* Set the parts of @p, whose ends may point into @ends. @digest is 0 if the poll has none. */
+static int find_parts(struct mvcc *m, struct poll *p, u64 digest, u8 (*ends)[MVCC_SHORT_BOUND_MAX])
+{
+	const struct pbft_role *role = m->op->role;
+
+	if (mvcc_may(m, PBFT_ACCESS_READ, &p->range) || digest != role->digest || !p->range.end.len) {
+		p->part[p->parts++] = p->range;
+		return mvcc_check_range(m, PBFT_ACCESS_READ, &p->range);
+	}
+	for (u32 i = 0; i < role->readable.count; i++) {
+		const struct pbft_prefix *prefix = &role->readable.prefix[i];
+		struct mvcc_range *r = &p->part[p->parts];
+
+		pbft_mvcc_prefix((struct pbft_slice){ prefix->data, prefix->len }, &r->key, &r->end,
+				 ends[i]);
+		if (mvcc_cmp(p->range.key, r->key) > 0)
+			r->key = p->range.key;
+		if (mvcc_ends_later(r, &p->range))
+			r->end = p->range.end;
+		p->parts += !mvcc_is_past(r, r->key);
+	}
+	return p->parts ? 0 : mvcc_check_range(m, PBFT_ACCESS_READ, &p->range);
+}
+
+static bool is_wanted(const struct mvcc *m, const struct poll *p, struct pbft_slice key)
+{
+	return key.len && mvcc_contains(&p->range, key) && mvcc_may_key(m, PBFT_ACCESS_READ, key);
+}
 
 static bool is_due(const struct poll *p, const struct mvcc_event *e)
 {
@@ -98,7 +137,7 @@ static int scan_events(struct mvcc *m, struct poll *p)
 		}
 		if (!m->budget) {
 			ret = 0;
-		} else if (mvcc_contains(&p->range, e.key)) {
+		} else if (is_wanted(m, p, e.key)) {
 			ret = add_event(m, p, &e);
 			p->found |= ret > 0;
 			last_batch = e.batch;
@@ -128,13 +167,18 @@ static int is_unchanged(struct mvcc *m, const struct poll *p)
 	struct mvcc_version v;
 	struct pbft_slice key;
 	struct mvcc_walk w;
-	int ret = mvcc_walk_start(m, &w, &p->range);
+	int ret = 0;
 
-	if (ret)
-		return ret;
-	while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0 && left && mvcc_before(v.pos, p->from))
-		left -= min(left, w.work);
-	mvcc_walk_end(&w);
+	for (u32 i = 0; !ret && i < p->parts; i++) {
+		ret = mvcc_walk_start(m, &w, &p->part[i]);
+		if (ret)
+			break;
+		while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0 && left &&
+		       mvcc_before(v.pos, p->from))
+			left -= min(left, w.work);
+		mvcc_walk_end(&w);
+		mvcc_count_work(m, i ? 2 * MVCC_SEEK : 0);
+	}
 	return ret < 0 ? ret : !ret;
 }
 
@@ -191,15 +235,13 @@ static void wait_for_range(struct mvcc *m, const struct mvcc_range *range)
 	pbft_op_wait(m->op, low.b, low.len, high.b, high.len);
 }
 
-static bool overlaps(const struct mvcc_range *a, const struct mvcc_range *b)
-{
-	return mvcc_contains(a, b->key) || mvcc_contains(b, a->key);
-}
-
 /* Must the reply end before a large deletion, because that may yet write events in its range? */
 static bool awaits_deletion(const struct mvcc *m, const struct poll *p)
 {
-	return m->deletion.start.rev >= p->from.rev && overlaps(&p->range, &m->deletion.range);
+	for (u32 i = 0; m->deletion.start.rev >= p->from.rev && i < p->parts; i++)
+		if (overlaps(&p->part[i], &m->deletion.range))
+			return true;
+	return false;
 }
 
 static void wait_for_events(struct mvcc *m, const struct poll *p)
@@ -209,7 +251,7 @@ static void wait_for_events(struct mvcc *m, const struct poll *p)
 	if (p->last < m->revision)
 		pbft_op_wait(m->op, deletion, 1, deletion, 2);
 	else
-		wait_for_range(m, &p->range);
+		wait_for_range(m, &(struct mvcc_range){ p->part[0].key, p->part[p->parts - 1].end });
 }
 
 /*
@@ -236,8 +278,9 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 {
 	const size_t start = m->out->len;
 	struct pbft_op *op = m->op;
+	u8 ends[PBFT_ROLE_PREFIXES_MAX][MVCC_SHORT_BOUND_MAX];
 	struct poll p = { 0 };
-	u64 resume;
+	u64 digest, resume;
 	int ret;
 
 	p.flags = mvcc_get(r, 1);
@@ -245,8 +288,12 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 	p.revision = mvcc_get(r, 8);
 	p.batch = mvcc_get(r, 8);
 	p.range = mvcc_get_range(r, PBFT_MVCC_KEY_MAX);
+	digest = m->v3 && r->left ? mvcc_get(r, 8) : 0;
 	if (!mvcc_get_done(r) || !p.from.rev || p.flags & ~(PBFT_MVCC_PREV_KV | MVCC_NO_WAIT))
 		return PBFT_MVCC_MALFORMED;
+	ret = find_parts(m, &p, digest, ends);
+	if (ret)
+		return ret;
 	op->immutable = true;
 	if (!op->read) {
 		p.batch = U64_MAX;
@@ -269,44 +316,4 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 	if (op->read && !p.found && !p.more && !(p.flags & MVCC_NO_WAIT))
 		wait_for_events(m, &p);
 	return ret;
-}
-
-/*
- * Is there no room for a request of the largest size, or in a small store for a quarter of the
- * limit? Until the voters have agreed on a limit it is local, and must not affect a result.
- */
-static bool is_full(const struct pbft_store *st)
-{
-	const u64 request = min_t(u64, PBFT_MVCC_REQUEST_MAX, st->limit / 4);
-
-	return st->apply->limit_replicated && st->used + st->results + request > st->limit;
-}
-
-/*
- * Return the current revision, the compacted revision and the store's size. If the request names a
- * watch's start revision that is unavailable, also return the revision to resume from.
- */
-int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
-{
-	const u64 start = mvcc_get(r, 8);
-	u64 resume = m->meta.compacted;
-	u32 version;
-	int ret = pbft_store_enabled_version(m->op->st, NULL, &version);
-
-	if (ret)
-		return ret;
-	if (!mvcc_get_done(r))
-		return PBFT_MVCC_MALFORMED;
-	if (start && start != m->meta.compacted)
-		ret = start < resume ? PBFT_MVCC_COMPACTED : mvcc_check_skipped(m, start - 1, &resume);
-	mvcc_put(m->out, m->revision, 8);
-	mvcc_put(m->out, m->meta.compacted, 8);
-	mvcc_put(m->out, m->op->st->used, 8);
-	mvcc_put(m->out, ret ? resume : 0, 8);
-	if (version >= 3)
-		mvcc_put(m->out, is_full(m->op->st), 1);
-	/* The limit and the stored results change without the write of any key. */
-	if (m->op->read)
-		pbft_recent_uncached(m->op->st);
-	return min(ret, 0);
 }

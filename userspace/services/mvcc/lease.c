@@ -37,7 +37,12 @@ static int store(struct mvcc *m, u64 id, const struct mvcc_lease *l)
 
 int mvcc_lease_find(struct mvcc *m, u64 id, struct mvcc_lease *l)
 {
-	return load(m, id, l);
+	const int ret = load(m, id, l);
+
+	if (ret || mvcc_lease_is_visible(m, l))
+		return ret;
+	*l = (struct mvcc_lease){ 0 };
+	return PBFT_MVCC_LEASE_NOT_FOUND;
 }
 
 /* Are the keys of the ended lease @id still being deleted? Its id is not free until then. */
@@ -143,6 +148,7 @@ int mvcc_op_grant(struct mvcc *m, struct mvcc_reader *r)
 	if (ret != PBFT_MVCC_LEASE_NOT_FOUND)
 		return ret ?: PBFT_MVCC_LEASE_EXISTS;
 	l = (struct mvcc_lease){ .ttl = max_t(s64, ttl, PBFT_MVCC_TTL_MIN) };
+	l.role = m->op->role ? m->op->role->id : 0;
 	return start_ttl(m, id, &l);
 }
 
@@ -217,6 +223,30 @@ static int end_lease(struct mvcc *m, u64 id, const struct mvcc_lease *l)
 	return err;
 }
 
+/*
+ * A role's lease can hold keys that the role may not write: if it has lost a permission, or if a
+ * client without a role has attached them.
+ */
+static int check_keys_writable(struct mvcc *m, u64 id)
+{
+	struct mvcc_lease_span span;
+	struct mvcc_attached a;
+	struct pbft_slice key;
+	int more = 0, ret;
+
+	if (!m->op->role)
+		return 0;
+	ret = mvcc_attached_span(m, id, &span);
+	if (ret || mvcc_may(m, PBFT_ACCESS_WRITE, &span.range))
+		return ret;
+	ret = mvcc_attached_start(m, &a, id, (struct pbft_slice){ "", 0 });
+	while (!ret && (more = mvcc_attached_next(m, &a, &key)) > 0)
+		ret = mvcc_may_key(m, PBFT_ACCESS_WRITE, key) ? mvcc_charge_work(m, MVCC_STEP) :
+		      mvcc_deny(m, PBFT_ACCESS_WRITE, "a key of the lease", NULL);
+	pbft_pairs_end(&a.pairs);
+	return ret ?: min(more, 0);
+}
+
 int mvcc_op_revoke(struct mvcc *m, struct mvcc_reader *r)
 {
 	const u64 id = mvcc_get(r, 8);
@@ -225,8 +255,8 @@ int mvcc_op_revoke(struct mvcc *m, struct mvcc_reader *r)
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
-	ret = mvcc_lease_find(m, id, &l) ?: mvcc_charge_work(m, work_to_end(m, &l)) ?:
-	      end_lease(m, id, &l);
+	ret = mvcc_lease_find(m, id, &l) ?: check_keys_writable(m, id) ?:
+	      mvcc_charge_work(m, work_to_end(m, &l)) ?: end_lease(m, id, &l);
 	if (!ret)
 		mvcc_put(m->out, m->revision, 8);
 	return ret;

@@ -21,6 +21,12 @@ static inline struct mvcc_key *mvcc_lease_key(struct mvcc_key *k, enum mvcc_reco
 	return mvcc_key_number(mvcc_key(k, type), id, 8);
 }
 
+/* A client with a role sees only the leases of that role. */
+static inline bool mvcc_lease_is_visible(const struct mvcc *m, const struct mvcc_lease *l)
+{
+	return !m->op->role || m->op->role->id == l->role;
+}
+
 /* ---- lease.c ------------------------------------------------------------------------- */
 
 /* Load the lease @id for the client. If it is not found, *@l is all zero. */

@@ -66,7 +66,7 @@ static int write_keys(struct mvcc *m, u64 id, struct pbft_slice from)
 	if (ret)
 		return ret;
 	while ((ret = mvcc_attached_next(m, &a, &key)) > 0 && has_room(m, &p, 9 + key.len))
-		if (!is_covered(m, &p, key))
+		if (mvcc_may_key(m, PBFT_ACCESS_READ, key) && !is_covered(m, &p, key))
 			mvcc_put_string(m->out, key);
 	pbft_pairs_end(&a.pairs);
 	return end_page(m, &p, ret);
@@ -106,8 +106,14 @@ int mvcc_op_leases(struct mvcc *m, struct mvcc_reader *r)
 	ret = mvcc_scan(m, &pairs, mvcc_key_bytes(mvcc_key(&first, MVCC_LEASE), from), 1);
 	if (ret)
 		return ret;
-	while ((ret = pbft_pairs_next(&pairs, &k, &v)) > 0 && has_room(m, &p, k.mv_size))
-		mvcc_put_string(m->out, (struct pbft_slice){ (u8 *)k.mv_data + 1, k.mv_size - 1 });
+	while ((ret = pbft_pairs_next(&pairs, &k, &v)) > 0 && has_room(m, &p, k.mv_size)) {
+		const struct pbft_slice id = { (u8 *)k.mv_data + 1, k.mv_size - 1 };
+		struct mvcc_lease l;
+
+		mvcc_decode_numbers(&v, (u64 *)&l, MVCC_LEASE_NUMBERS);
+		if (mvcc_lease_is_visible(m, &l))
+			mvcc_put_string(m->out, id);
+	}
 	pbft_pairs_end(&pairs);
 	return end_page(m, &p, ret);
 }

@@ -29,7 +29,7 @@ static int dispatch(struct mvcc *m, struct mvcc_reader *r)
 		return PBFT_MVCC_MALFORMED;
 	if (m->op->read && !operations[opcode].reads)
 		return MVCC_ORDER;
-	return operations[opcode].run(m, r);
+	return (operations[opcode].reads ? 0 : mvcc_check_writer(m)) ?: operations[opcode].run(m, r);
 }
 
 /* Execute @op. Its result is MVCC_MAGIC, a result code, and the fields that its handler appends. */

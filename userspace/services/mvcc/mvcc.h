@@ -11,6 +11,7 @@
 #define PBFT_SERVICES_MVCC_MVCC_H
 
 #include "apply/service.h"
+#include "lib/membership/roles.h"
 #include "lib/ops/mvcc.h"
 
 extern const struct pbft_service_ops pbft_service_mvcc;
@@ -158,6 +159,8 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op);
 int mvcc_end(struct mvcc *m);
 /* Refuse a request that would add @bytes to a full store. Deletions are never refused. */
 int mvcc_check_space(struct mvcc *m, u64 bytes);
+/* Is there no room for a request of the largest size, or in a small store for a quarter of it? */
+bool mvcc_is_full(const struct mvcc *m);
 
 /* ---- limits on work (work.c) ----------------------------------------------------------- */
 
@@ -370,11 +373,19 @@ struct mvcc_entry {
 	u64 number;
 	struct mvcc_range range;
 	struct pbft_slice value;
+	/* For a top-level request, the first part of it that the client's role does not allow. */
+	const struct mvcc_entry *denied;
 };
+
+static inline bool mvcc_is_write(const struct mvcc_entry *e)
+{
+	return e->type == PBFT_MVCC_PUT || e->type == PBFT_MVCC_DELETE;
+}
 
 struct mvcc_requests {
 	struct mvcc_entry entry[PBFT_MVCC_ENTRIES_MAX];
 	u32 count, key_max;
+	u32 denied;		/* how many top-level requests have such a part */
 };
 
 int mvcc_parse(struct mvcc_requests *rq, struct mvcc_reader *r, u32 key_max);
@@ -386,6 +397,23 @@ int mvcc_check_duplicates(struct mvcc *m, const struct mvcc_requests *rq, u32 in
 /* Check the lease and the limits, then store @value under @key, whose newest version is @old. */
 int mvcc_put_key(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
 		 struct pbft_slice value, u64 lease);
+
+/* ---- the client's role (access.c) ------------------------------------------------------ */
+
+static inline bool mvcc_may_key(const struct mvcc *m, enum pbft_access access, struct pbft_slice key)
+{
+	return !m->op->role || pbft_role_allows_key(m->op->role, access, key.data, key.len);
+}
+
+bool mvcc_may(const struct mvcc *m, enum pbft_access access, const struct mvcc_range *r);
+/* Refuse the request with the text of pbft_role_refusal(). @key may be NULL. */
+int mvcc_deny(struct mvcc *m, enum pbft_access access, const char *what, const struct pbft_slice *key);
+int mvcc_check_range(struct mvcc *m, enum pbft_access access, const struct mvcc_range *r);
+/* Refuse a client that may write no key at all. */
+int mvcc_check_writer(struct mvcc *m);
+/* The first sets the fields denied in @rq, and the second then judges a top-level request. */
+void mvcc_find_denied(const struct mvcc *m, struct mvcc_requests *rq);
+int mvcc_check_request(struct mvcc *m, const struct mvcc_entry *e);
 
 /* ---- the module's read cache (cache.c) ----------------------------------------------- */
 
@@ -414,6 +442,7 @@ void mvcc_compact(struct mvcc *m, u64 revision);
 int mvcc_expire_leases(struct mvcc *m);
 int mvcc_expire_uploads(struct mvcc *m);
 void mvcc_release(struct mvcc *m);
+int mvcc_compact_last_deletion(struct mvcc *m);
 int mvcc_purge(struct mvcc *m, u32 events);
 /*
  * Purge compacted events in proportion to the revisions written since revision @before, so that

@@ -115,11 +115,6 @@ int mvcc_parse(struct mvcc_requests *rq, struct mvcc_reader *r, u32 key_max)
 
 /* ---- duplicate keys --------------------------------------------------------------- */
 
-static bool is_write(const struct mvcc_entry *e)
-{
-	return e->type == PBFT_MVCC_PUT || e->type == PBFT_MVCC_DELETE;
-}
-
 static bool puts_into(const struct mvcc_entry *put, const struct mvcc_entry *write)
 {
 	return put->type == PBFT_MVCC_PUT && mvcc_contains(&write->range, put->range.key);
@@ -130,12 +125,12 @@ static int check_pairs(struct mvcc *m, const struct mvcc_entry *a, const struct 
 		       const struct mvcc_entry *end)
 {
 	for (; a < b; a++) {
-		const int ret = is_write(a) ? mvcc_charge_work(m, (end - b) / 2) : 0;
+		const int ret = mvcc_is_write(a) ? mvcc_charge_work(m, (end - b) / 2) : 0;
 
 		if (ret)
 			return ret;
-		for (const struct mvcc_entry *e = b; is_write(a) && e < end; e++)
-			if (is_write(e) && (puts_into(a, e) || puts_into(e, a)))
+		for (const struct mvcc_entry *e = b; mvcc_is_write(a) && e < end; e++)
+			if (mvcc_is_write(e) && (puts_into(a, e) || puts_into(e, a)))
 				return PBFT_MVCC_DUPLICATE_KEY;
 	}
 	return 0;

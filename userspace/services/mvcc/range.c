@@ -131,8 +131,18 @@ int mvcc_op_page(struct mvcc *m, struct mvcc_reader *r)
 		return PBFT_MVCC_MALFORMED;
 	if (q.at.rev < m->meta.released)
 		return PBFT_MVCC_COMPACTED;
-	return check_reached(m, q.at) ?: mvcc_check_truncation(m, &q.range) ?:
-	       mvcc_write_page(m, &q, 0);
+	return mvcc_check_range(m, PBFT_ACCESS_READ, &q.range) ?: check_reached(m, q.at) ?:
+	       mvcc_check_truncation(m, &q.range) ?: mvcc_write_page(m, &q, 0);
+}
+
+/* An event that the client may not read looks like one that does not exist: return -ENOENT. */
+static int check_readable(struct mvcc *m, struct mvcc_pos pos)
+{
+	struct mvcc_event e;
+
+	if (!m->op->role)
+		return 0;
+	return mvcc_event(m, pos, &e) ?: mvcc_may_key(m, PBFT_ACCESS_READ, e.key) ? 0 : -ENOENT;
 }
 
 int mvcc_op_value(struct mvcc *m, struct mvcc_reader *r)
@@ -144,7 +154,8 @@ int mvcc_op_value(struct mvcc *m, struct mvcc_reader *r)
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
-	ret = check_reached(m, (struct mvcc_pos){ pos.rev, 1 }) ?: mvcc_piece(m, pos, number, &piece);
+	ret = check_reached(m, (struct mvcc_pos){ pos.rev, 1 }) ?: check_readable(m, pos) ?:
+	      mvcc_piece(m, pos, number, &piece);
 	if (!ret)
 		mvcc_put_bytes(m->out, piece.data, piece.len);
 	return ret == -ENOENT ? PBFT_MVCC_COMPACTED : ret;

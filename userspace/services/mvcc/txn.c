@@ -127,7 +127,8 @@ static int write_page(struct run *run, const struct mvcc_entry *e, struct mvcc_p
 	const u32 entries = 1 + run->rq->count - e->end + PBFT_MVCC_DEPTH_MAX;
 
 	mvcc_put_pos(run->m->out, at);
-	return mvcc_write_page(run->m, &q, entries * ENTRY_RESULT);
+	return mvcc_write_page(run->m, &q,
+			       entries * ENTRY_RESULT + run->rq->denied * PBFT_ROLE_REFUSAL_MAX);
 }
 
 static int run_range(struct run *run, const struct mvcc_entry *e)
@@ -265,8 +266,8 @@ static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
 	int ret;
 
 	mvcc_begin_request(m);
-	ret = check_bounds(m, rq, index) ?: mvcc_check_duplicates(m, rq, index) ?:
-	      choose_path(&run, index);
+	ret = mvcc_check_request(m, &rq->entry[index]) ?: check_bounds(m, rq, index) ?:
+	      mvcc_check_duplicates(m, rq, index) ?: choose_path(&run, index);
 	if (ret || m->op->read)
 		return ret ?: run_entry(&run, index) ?: run.range_error;
 	pbft_store_op_begin(st, &start);
@@ -291,6 +292,8 @@ int mvcc_op_requests(struct mvcc *m, struct mvcc_reader *r)
 	struct mvcc_requests rq;
 	int ret = mvcc_parse(&rq, r, m->key_max);
 
+	if (!ret)
+		mvcc_find_denied(m, &rq);
 	for (u32 i = 0; !ret && i < rq.count; i = rq.entry[i].end) {
 		const size_t start = m->out->len;
 
@@ -298,7 +301,7 @@ int mvcc_op_requests(struct mvcc *m, struct mvcc_reader *r)
 		ret = run_atomically(m, &rq, i);
 		if (ret < 0 || ret == MVCC_ORDER)
 			break;
-		if (ret)
+		if (ret && ret != PBFT_MVCC_DENIED)
 			m->out->len = start + 5;
 		mvcc_patch(m->out, start, m->out->len - start - 4, 4);
 		mvcc_patch(m->out, start + 4, ret, 1);
