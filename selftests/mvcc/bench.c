@@ -6,6 +6,7 @@
  *	mvcc-bench watchers COUNT	watch keys that nobody writes, as clients 200 and up
  *	mvcc-bench churn KEYS ROUNDS	rewrite all keys in each round, and compact continuously
  *	mvcc-bench largest		print the ms that the most expensive requests take
+ *	mvcc-bench range|lease KEYS	delete so many keys beside small requests, as client 100
  */
 #include <err.h>
 #include <linux/kernel.h>
@@ -27,6 +28,7 @@ static int epoll;
 static u32 clients, outstanding;
 /* Earliest deadline of any client; a submission sets it to 0 to force a new scan. */
 static u64 next_scan;
+static s64 lease;		/* that puts attach their keys to */
 static u8 value[PBFT_MVCC_VALUE_MAX];
 
 static void check(int error)
@@ -98,17 +100,22 @@ static void stamp_update(void *at, int error, const struct pbft_mvcc_update *u)
 	*(u64 *)at = now_ns();
 }
 
+static void submit(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 *done_at)
+{
+	outstanding++;
+	next_scan = 0;
+	check(pbft_mvcc_submit(m, rq, 0, stamp_response, done_at));
+}
+
 static void put(struct pbft_mvcc *m, const char *prefix, u32 number, u64 *done_at)
 {
 	char key[32];
 	const struct pbft_mvcc_request rq = {
 		.type = PBFT_MVCC_PUT, .key = { key, sprintf(key, "%s%08u", prefix, number) },
-		.value = { value, 100 },
+		.value = { value, 100 }, .lease = lease,
 	};
 
-	outstanding++;
-	next_scan = 0;
-	check(pbft_mvcc_submit(m, &rq, 0, stamp_response, done_at));
+	submit(m, &rq, done_at);
 }
 
 static void watch(struct pbft_mvcc *m, const char *prefix, u64 *updated_at)
@@ -235,6 +242,48 @@ static void largest(void)
 		.type = PBFT_MVCC_PUT, .key = pbft_slice_of("large"), .value = { value, sizeof(value) } });
 }
 
+/*
+ * Send one small request after the other, from before the deletion until a watch has its last event.
+ * Puts and gets alternate.
+ */
+static void deletion(bool by_lease, u32 keys)
+{
+	const struct pbft_mvcc_request get = { PBFT_MVCC_RANGE, .key = pbft_slice_of("small/00000000") };
+	struct pbft_mvcc_request rq = {
+		PBFT_MVCC_GRANT, .key = pbft_slice_of("many/"), .end = pbft_slice_of("many0"),
+		.lease = by_lease, .ttl = 100000,
+	};
+	struct pbft_mvcc *m = open_client(100), *other = open_client(100);
+	u64 start, answered_at = 0, event_at, longest = 0;
+	u32 count = 0;
+	char last[32];
+
+	check(by_lease ? pbft_mvcc_call(m, &rq, 0, NULL) : 0);
+	lease = rq.lease;
+	fill(m, "many/", 0, keys);
+	lease = 0;
+	sprintf(last, "many/%08u", keys - 1);
+	watch(m, last, &event_at);
+	sample_puts(other, NULL, NULL);
+	rq.type = by_lease ? PBFT_MVCC_REVOKE : PBFT_MVCC_DELETE;
+	start = now_ns();
+	submit(m, &rq, &answered_at);
+	while (event_at < start || !answered_at) {
+		const u64 sent_at = now_ns();
+		u64 done_at = 0;
+
+		if (count++ % 2)
+			submit(other, &get, &done_at);
+		else
+			put(other, "small/", 0, &done_at);
+		while (!done_at)
+			run_once();
+		longest = max(longest, done_at - sent_at);
+	}
+	printf("answered in %.0f ms, last event after %.1f s, longest of %u small requests %.0f ms\n",
+	       (answered_at - start) / 1e6, (event_at - start) / 1e9, count, longest / 1e6);
+}
+
 int main(int argc, char **argv)
 {
 	epoll = epoll_create1(0);
@@ -246,7 +295,9 @@ int main(int argc, char **argv)
 		churn(atoi(argv[2]), atoi(argv[3]));
 	else if (argc == 2 && !strcmp(argv[1], "largest"))
 		largest();
+	else if (argc == 3 && (!strcmp(argv[1], "range") || !strcmp(argv[1], "lease")) && atoi(argv[2]) > 0)
+		deletion(*argv[1] == 'l', atoi(argv[2]));
 	else
-		errx(2, "usage: mvcc-bench latency | watchers COUNT | churn KEYS ROUNDS | largest");
+		errx(2, "usage: mvcc-bench latency | watchers COUNT | churn KEYS ROUNDS | largest | range|lease KEYS");
 	return 0;
 }

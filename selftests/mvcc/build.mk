@@ -4,7 +4,11 @@ byzantine-pbftd-src = selftests/mvcc/byzantine-pbftd.c
 mvcc-bench-src = selftests/mvcc/bench.c
 mvcc-bench-lib = $(public)
 
-.PHONY: bench-mvcc
+.PHONY: bench-deletion bench-mvcc
+## bench-deletion: measure small requests beside the deletion of a million keys
+bench-deletion: $(addprefix $(B)/bin/,pbftd pbftctl mvcc-bench)
+	PBFT_BIN=$(B)/bin sh selftests/mvcc/bench-deletion.sh
+
 ## bench-mvcc: measure the cost of revisions and watches
 bench-mvcc:
 	scripts/deps.sh build vm etcd peers

@@ -25,6 +25,7 @@ struct pending {
 
 struct direct direct;
 struct pbft_mvcc_response *direct_response;
+u64 random_state;
 
 static struct pbft_cluster cluster;
 static u64 shared_uses;
@@ -34,7 +35,7 @@ static struct pbft_voters voters;
 static struct pbft_ticker ticker[VOTERS];
 static struct list_head to_order, to_read, waiting;
 static struct pbft_store_results results;
-static u64 next_t[256], next_read, tick_at, random_state;
+static u64 next_t[256], next_read, tick_at;
 
 static void must(int err)
 {
@@ -328,6 +329,29 @@ int direct_call(const struct pbft_mvcc_request *rq)
 {
 	pbft_mvcc_response_free(direct_response);
 	return pbft_mvcc_call(direct.m, rq, 60 * NSEC_PER_SEC, &direct_response);
+}
+
+s64 direct_revision(void)
+{
+	return CALL(PBFT_MVCC_STATUS) ? -1 : direct_response->revision;
+}
+
+static void count_update(void *arg, int err, const struct pbft_mvcc_update *u)
+{
+	struct direct_watch *w = arg;
+
+	w->created |= u->created;
+	w->events += u->n_events;
+	w->updates += !!u->n_events;
+	w->err = err;
+}
+
+void direct_watch(struct direct_watch *w, struct pbft_slice key, struct pbft_slice end, s64 start)
+{
+	*w = (struct direct_watch){ 0 };
+	must(pbft_mvcc_watch_open(&w->w, direct.m, key, end, start, PBFT_MVCC_PREV_KV, count_update, w));
+	while (!w->created && !w->err)
+		pbft_mvcc_poll(direct.m, U64_MAX);
 }
 
 void direct_restore(void)

@@ -58,8 +58,23 @@ int direct_call(const struct pbft_mvcc_request *rq);
 #define PUT(k, v, ...)	CALL(PBFT_MVCC_PUT, .key = TEXT(k), .value = TEXT(v), __VA_ARGS__)
 #define GET(k, ...)	CALL(PBFT_MVCC_RANGE, .key = TEXT(k), __VA_ARGS__)
 
+/* Return the store's revision, or -1. */
+s64 direct_revision(void);
+
+/* What a watch has reported so far. */
+struct direct_watch {
+	struct pbft_mvcc_watch *w;
+	size_t events, updates;
+	bool created;
+	int err;
+};
+
+/* Open a watch of previous versions too, and wait until it is created or refused. */
+void direct_watch(struct direct_watch *w, struct pbft_slice key, struct pbft_slice end, s64 start);
+
 /* Seed random_below() from the environment variable SEED, or else from the time. Print the seed. */
 void seed_random(void);
+extern u64 random_state;
 u64 random_below(u64 limit);
 
 #endif /* PBFT_SELFTESTS_MVCC_DIRECT_H */

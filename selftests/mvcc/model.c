@@ -8,7 +8,9 @@
 
 static char long_key[PBFT_MVCC_KEY_MAX];
 
-struct pbft_slice model_keys[MODEL_KEYS] = {
+struct pbft_slice model_keys[MODEL_KEYS];
+
+static const struct pbft_slice short_keys[MODEL_KEYS] = {
 	KEY("\0"), KEY("\0\0"), KEY("a"), KEY("a\0"), KEY("a/1"), KEY("a/2"), KEY("a\xff"), KEY("b"),
 	KEY("c"), KEY("d"), { long_key, sizeof(long_key) - 1 }, { long_key, sizeof(long_key) },
 	KEY("y"), KEY("z"), KEY("\xff"), KEY("\xff\xff"),
@@ -24,8 +26,31 @@ struct pass {
 	int put_error, range_error;
 };
 
-void model_init(struct model *m)
+/* Replace the middle keys by ones that consist of zeros, but for their first and last bytes. */
+static void lengthen_keys(void)
 {
+	static const struct {
+		u32 len;
+		u8 last;
+	} shape[] = {
+		{ 500, 0 }, { 501, 0 }, { 994, 0 }, { 995, 0 }, { 4095, 0 }, { 4096, 0 }, { 4096, 0xff },
+		{ 1489, 1 }, { 995, 1 }, { 501, 0xff }, { 500, 1 },
+	};
+	static u8 bytes[ARRAY_SIZE(shape)][PBFT_MVCC_LONG_KEY_MAX];
+
+	model_keys[3] = TEXT("b");
+	for (u32 i = 0; i < ARRAY_SIZE(shape); i++) {
+		bytes[i][0] = 'k';
+		bytes[i][shape[i].len - 1] = shape[i].last;
+		model_keys[4 + i] = (struct pbft_slice){ bytes[i], shape[i].len };
+	}
+}
+
+void model_init(struct model *m, bool long_keys)
+{
+	memcpy(model_keys, short_keys, sizeof(model_keys));
+	if (long_keys)
+		lengthen_keys();
 	memset(long_key, 'k', sizeof(long_key));
 	memset(m, 0, sizeof(*m));
 	m->revision = 1;

@@ -27,7 +27,8 @@ struct model {
 /* All keys that tests may use, in ascending order. */
 extern struct pbft_slice model_keys[MODEL_KEYS];
 
-void model_init(struct model *m);
+/* With @long_keys, most of model_keys[] are long, and end where the service splits keys. */
+void model_init(struct model *m, bool long_keys);
 /*
  * Execute @rq in the model, and compare the outcome with the error @err and the response @res that
  * the service gave. Record a mismatch in m->wrong.

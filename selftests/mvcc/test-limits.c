@@ -13,11 +13,6 @@
 
 static u8 bytes[PBFT_MVCC_REQUEST_MAX];
 
-static s64 revision(void)
-{
-	return CALL(PBFT_MVCC_STATUS) ? -1 : direct_response->revision;
-}
-
 static void count_done(void *arg, int err, struct pbft_mvcc_response *res)
 {
 	*(int *)arg += err ? 1000000 : 1;
@@ -63,7 +58,7 @@ static void large_requests(void)
 	ok(!CALL(PBFT_MVCC_DELETE, PBFT_MVCC_PREV_KV, .key = key) &&
 	   is_value(direct_response->kvs, bytes, most.len),
 	   "a deletion returns the largest value as the previous one");
-	before = revision();
+	before = direct_revision();
 	ok(CALL(PBFT_MVCC_PUT, .key = key, .value = { bytes, most.len + 1 }) == PBFT_MVCC_TOO_LARGE &&
 	   CALL(PBFT_MVCC_PUT, .key = { bytes, key.len + 1 }) == PBFT_MVCC_LONG_KEY &&
 	   CALL(PBFT_MVCC_PUT) == PBFT_MVCC_EMPTY_KEY,
@@ -78,10 +73,10 @@ static void large_requests(void)
 	   "a branch of 129 requests is refused");
 	puts[127].lease = 99;
 	ok(CALL(PBFT_MVCC_TXN, .success = puts, .n_success = 128) == PBFT_MVCC_LEASE_NOT_FOUND &&
-	   revision() == before && !CALL(PBFT_MVCC_RANGE, ALL) && !direct_response->count,
+	   direct_revision() == before && !CALL(PBFT_MVCC_RANGE, ALL) && !direct_response->count,
 	   "a transaction of 1.5 MB that fails at its last put changes nothing");
 	puts[127].lease = 0;
-	ok(!CALL(PBFT_MVCC_TXN, .success = puts, .n_success = 128) && revision() == before + 1 &&
+	ok(!CALL(PBFT_MVCC_TXN, .success = puts, .n_success = 128) && direct_revision() == before + 1 &&
 	   !CALL(PBFT_MVCC_RANGE, ALL) && direct_response->n_kvs == 128,
 	   "a transaction of 128 puts takes one revision");
 	right = fill("large", 12, 300000, 0) && !GET("large", .end = TEXT("m"));
@@ -127,7 +122,7 @@ static void raw_operations(void)
 	   "an upload with a gap is refused, and so is the commit of an incomplete one");
 	while (!upload(MVCC_OP_UPLOAD, at, MVCC_PIECE))
 		at += MVCC_PIECE;
-	ok(at <= PBFT_MVCC_REQUEST_MAX && at + MVCC_PIECE > PBFT_MVCC_REQUEST_MAX && revision() == 1,
+	ok(at <= PBFT_MVCC_REQUEST_MAX && at + MVCC_PIECE > PBFT_MVCC_REQUEST_MAX && direct_revision() == 1,
 	   "an upload is bounded, and has no effect");
 	direct_run(50 * NSEC_PER_SEC);
 	at = direct_records(MVCC_UPLOAD_PIECE);
@@ -170,8 +165,8 @@ static void many_keys(void)
 	ok(!CALL(PBFT_MVCC_RANGE, PBFT_MVCC_NO_COUNT, ALL, .limit = 3) && direct_response->count == 4 &&
 	   direct_response->more && direct_response->n_kvs == 3,
 	   "a range with NO_COUNT stops counting after its limit");
-	before = revision();
-	ok(CALL(PBFT_MVCC_DELETE, ALL) == PBFT_MVCC_TOO_MANY_KEYS && revision() == before,
+	before = direct_revision();
+	ok(CALL(PBFT_MVCC_DELETE, ALL) == PBFT_MVCC_TOO_MANY_KEYS && direct_revision() == before,
 	   "deleting too many keys is refused");
 
 	pbft_mvcc_watch_open(&w, direct.m, TEXT("b"), TEXT("c"), before + 1, PBFT_MVCC_PREV_KV,
@@ -187,7 +182,7 @@ static void many_keys(void)
 		pbft_mvcc_submit(direct.m, &rq, 0, count_done, &done);
 	}
 	direct_run(NSEC_PER_SEC);
-	ok(done == 3 && revision() == before + 3, "three of the largest deletions succeed");
+	ok(done == 3 && direct_revision() == before + 3, "three of the largest deletions succeed");
 	ok(direct.largest_batch < 2 * most * MVCC_WRITE,
 	   "three of the largest deletions are spread over several batches");
 	ok(res && res->n_kvs == 3 * most && res->revision == before &&
@@ -210,13 +205,13 @@ static void full_store(void)
 	do
 		sprintf(key, "%u", count++);
 	while (!PUT(key, "", .lease = count % 2 * 7));
-	before = revision();
+	before = direct_revision();
 	ok(PUT(key, "") == PBFT_MVCC_NO_SPACE && direct.st->used <= 200000 && direct.st->used > 199000,
 	   "puts are refused at the store's limit");
 	ok(CALL(PBFT_MVCC_PUT, .key = TEXT("k"), .value = { bytes, 500000 }) == PBFT_MVCC_NO_SPACE &&
 	   !direct_records(MVCC_UPLOAD_PIECE), "uploads are refused at the store's limit");
 	direct_run(7 * NSEC_PER_SEC);
-	ok(revision() == before + 1, "a lease expires in a full store");
+	ok(direct_revision() == before + 1, "a lease expires in a full store");
 	ok(!CALL(PBFT_MVCC_DELETE, ALL) && direct_response->count == (count - 1) / 2 &&
 	   direct.st->used > 200000,
 	   "keys can be deleted in a full store, although that adds events");
@@ -238,7 +233,7 @@ static void steady_size(void)
 	for (u32 round = 0; round < 2; round++) {
 		for (u32 i = 0; i < 3; i++) {
 			fill("k", 3000, 100, 0);
-			CALL(PBFT_MVCC_COMPACT, .revision = revision());
+			CALL(PBFT_MVCC_COMPACT, .revision = direct_revision());
 			for (u64 clock = 0, end = direct_tick(0, 0) + 10000; clock < end;) {
 				direct_tick(0, U64_MAX);
 				clock = direct_tick(1, U64_MAX);
@@ -272,12 +267,12 @@ static void plain_clients(void)
 	   !direct_response->kvs->lease, "a plain PUT takes a revision, and detaches the lease");
 	ok(RESULT_IS(PLAIN(pbft_kv_cas, "a", 1, "2", 1, true, "3", 1), "\2\1\1\0\0\0001") &&
 	   RESULT_IS(PLAIN(pbft_kv_cas, "a", 1, "", 0, false, "3", 1), "\2\1\1\0\0\0001") &&
-	   RESULT_IS(PLAIN(pbft_kv_cas, "b", 1, "", 0, true, "3", 1), "\2\0") && revision() == 3 &&
+	   RESULT_IS(PLAIN(pbft_kv_cas, "b", 1, "", 0, true, "3", 1), "\2\0") && direct_revision() == 3 &&
 	   RESULT_IS(PLAIN(pbft_kv_cas, "a", 1, "1", 1, true, "2", 1), "\0") &&
 	   RESULT_IS(PLAIN(pbft_kv_cas, "b", 1, "", 0, false, "3", 1), "\0"),
 	   "a plain CAS writes only if its comparison holds");
 	ok(RESULT_IS(PLAIN(pbft_kv_delete, "b", 1), "\0") && RESULT_IS(PLAIN(pbft_kv_delete, "b", 1), "\1") &&
-	   RESULT_IS(PLAIN(pbft_kv_get, "b", 1), "\1") && revision() == 6, "DELETE deletes once");
+	   RESULT_IS(PLAIN(pbft_kv_get, "b", 1), "\1") && direct_revision() == 6, "DELETE deletes once");
 	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\0\0\1\0\0\0a\1\0\0\0002"),
 	   "LIST omits deleted keys");
 	PLAIN(pbft_kv_put, "c", 1, bytes, PBFT_KV_VALUE_MAX);

@@ -7,6 +7,7 @@
 
 #include "../unit/tap.h"
 #include "model.h"
+#include "store/format.h"
 
 #define GROUP	6	/* limit on outstanding requests, which the library sends together */
 #define WATCHES	10
@@ -21,6 +22,25 @@ static u32 n_requests, n_compares;
 static bool one_in(u32 n)
 {
 	return !random_below(n);
+}
+
+/* ---- large deletions with few keys ------------------------------------------------------ */
+
+static bool deferring;
+static u32 steps_deferred;
+
+__typeof__(mvcc_is_large_deletion) __wrap_mvcc_is_large_deletion;
+__typeof__(mvcc_tick_has_written) __wrap_mvcc_tick_has_written;
+
+/* A deletion that had to wait would let later requests overtake it, which the model does not know. */
+bool __wrap_mvcc_is_large_deletion(const struct mvcc *m, u64 work)
+{
+	return deferring && work && !mvcc_is_deleting(m);
+}
+
+bool __wrap_mvcc_tick_has_written(u64 work)
+{
+	return work;
 }
 
 /* ---- random requests ------------------------------------------------------------------- */
@@ -192,6 +212,7 @@ static struct watcher {
 	s64 start, reached, compacted;
 	u64 sum;
 	bool paused, ended;
+	struct mvcc_pos last;
 } watchers[WATCHES];
 
 static u64 events_compared, watches_compacted;
@@ -211,6 +232,16 @@ static u64 add_version(u64 sum, const struct pbft_mvcc_kv *kv)
 	return sum;
 }
 
+/* The events of one revision are in key order, except for a large deletion or a lease's long keys. */
+static bool keeps_key_order;
+
+static u64 add_event(u64 sum, const struct pbft_mvcc_kv *kv, const struct pbft_mvcc_kv *prev)
+{
+	if (keeps_key_order)
+		return add_version(add_version(sum, kv), prev);
+	return sum + add_version(add_version(0, kv), prev) * (2 * kv->mod_revision + 1);
+}
+
 static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 {
 	struct watcher *w = arg;
@@ -221,8 +252,14 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 	w->compacted = u->compacted;
 	if (u->created)
 		w->next = w->start ?: u->revision + 1;
-	for (size_t i = 0; i < u->n_events; i++)
-		w->sum = add_version(add_version(w->sum, &u->events[i].kv), &u->events[i].prev);
+	for (size_t i = 0; i < u->n_events; i++) {
+		const struct mvcc_pos pos = { u->events[i].kv.mod_revision, u->events[i].kv.index };
+
+		if (!mvcc_before(w->last, pos))
+			model.wrong = "the order of events";
+		w->last = pos;
+		w->sum = add_event(w->sum, &u->events[i].kv, &u->events[i].prev);
+	}
 }
 
 static void compare_events(struct watcher *w)
@@ -239,7 +276,7 @@ static void compare_events(struct watcher *w)
 			continue;
 		if (w->flags)
 			prev = model_version(&model, e->key, i);
-		sum = add_version(add_version(sum, e), &prev);
+		sum = add_event(sum, e, &prev);
 		events_compared++;
 	}
 	if (sum != w->sum)
@@ -280,6 +317,8 @@ static void finish_watches(void)
 		w->paused = false;
 		pbft_mvcc_watch_pause(w->w, false);
 	}
+	while (direct_records(MVCC_DELETION))
+		direct_run(DIRECT_TIMEOUT);
 	direct_run(3 * DIRECT_TIMEOUT);
 	for (struct watcher *w = watchers; w < watchers + WATCHES; w++) {
 		compare_events(w);
@@ -298,6 +337,13 @@ static void check_purged(void)
 {
 	u32 keys = 0, leased = 0, last = 0;
 
+	/* A long key has several records, so delete those and expect that none is left. */
+	for (u32 i = 0; i < MODEL_KEYS; i++) {
+		const struct pbft_mvcc_request rq = { PBFT_MVCC_DELETE, .key = model_keys[i] };
+
+		if (mvcc_is_long(rq.key) && !direct_call(&rq))
+			model_check(&model, &rq, 0, direct_response);
+	}
 	PUT("b", "the last revision has one event");
 	model_check(&model, &(struct pbft_mvcc_request){ PBFT_MVCC_PUT, .key = TEXT("b"),
 							 .value = TEXT("") }, 0, direct_response);
@@ -310,21 +356,29 @@ static void check_purged(void)
 	}
 	ok(direct_records(MVCC_HEAD) == keys && direct_records(MVCC_EVENT) == keys + last &&
 	   direct_records(MVCC_ATTACHED) == leased && direct_records(MVCC_VALUE_PIECE) <= 2 * (keys + 1) &&
+	   !direct_records(MVCC_NODE) && !direct_records(MVCC_ATTACHED_LONG) &&
 	   !direct_records(MVCC_UPLOAD) && !direct_records(MVCC_UPLOAD_PIECE),
 	   "compaction leaves only the %u current keys", keys);
 	ok(!pbft_store_verify(direct.st), "the database verifies after the compaction");
 }
 
-static void run(const char *name, bool order_reads, u32 steps)
+enum { ORDER_READS = 1, VERSION_3 = 2, LONG_KEYS = 4, DEFER = 8 };
+
+static void run(const char *name, u32 how, u32 steps)
 {
 	direct_open(1ull << 32);
-	direct.order_reads = order_reads;
-	model_init(&model);
+	direct.order_reads = how & ORDER_READS;
+	if (how & VERSION_3)
+		pbft_store_enable_version(direct.st, 3);
+	deferring = how & DEFER;
+	keeps_key_order = !(how & (LONG_KEYS | DEFER));
+	model_init(&model, how & LONG_KEYS);
 	events_compared = 0;
 	for (u32 i = 0; i < WATCHES; i++)
 		change_watch(&watchers[i]);
 	for (u32 i = 0; i < steps && !model.wrong; i++) {
 		run_group();
+		steps_deferred += deferring && direct_records(MVCC_DELETION);
 		if (one_in(6))
 			change_watch(&watchers[random_below(WATCHES)]);
 		if (one_in(40))
@@ -346,8 +400,13 @@ int main(void)
 	seed_random();
 	for (size_t i = 0; i < sizeof(bytes); i++)
 		bytes[i] = random_below(256);
-	run("reads are not ordered", false, steps);
-	run("reads are ordered", true, steps / 3);
+	run("reads are not ordered", 0, steps);
+	run("reads are ordered", ORDER_READS, steps / 3);
+	run("cluster version 3", VERSION_3, steps / 3);
+	run("long keys", VERSION_3 | LONG_KEYS, steps / 2);
+	run("large deletions", VERSION_3 | DEFER, steps);
+	run("large deletions of long keys", VERSION_3 | DEFER | LONG_KEYS, steps / 2);
+	ok(steps_deferred, "%u steps ran during a large deletion", steps_deferred);
 	diag("%llu watches were ended by compaction", (unsigned long long)watches_compacted);
 	return done_testing();
 }

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Tests long keys and large deletions at their real limits. test-model.c tests them at random. */
+#include "../unit/tap.h"
+#include "direct.h"
+#include "store/format.h"
+
+#define RAW		101	/* id of a client that bypasses the library */
+#define MANY		(PBFT_MVCC_KEYS_MAX + 2000)
+#define RANGE(k, e)	.key = TEXT(k), .end = TEXT(e)
+#define LONG(len)	((struct pbft_slice){ bytes, len })
+
+static u8 bytes[PBFT_MVCC_VALUE_MAX];
+
+static void open_version_3(void)
+{
+	direct_open(1ull << 32);
+	pbft_store_enable_version(direct.st, 3);
+}
+
+/* Put @count keys of @len bytes, which begin with @letter and a number. */
+static void fill(char letter, u32 count, u32 len, s64 lease)
+{
+	static char key[PBFT_MVCC_LIST_MAX][PBFT_MVCC_LONG_KEY_MAX];
+	struct pbft_mvcc_request put[PBFT_MVCC_LIST_MAX];
+
+	while (count) {
+		u32 n;
+
+		for (n = 0; count && n < ARRAY_SIZE(put); n++) {
+			sprintf(key[n], "%c%06u", letter, --count);
+			put[n] = (struct pbft_mvcc_request){
+				PBFT_MVCC_PUT, .key = { key[n], len }, .lease = lease,
+			};
+		}
+		CALL(PBFT_MVCC_TXN, .success = put, .n_success = n);
+	}
+}
+
+static s64 count_at(const char *key, const char *end, s64 revision)
+{
+	return CALL(PBFT_MVCC_RANGE, PBFT_MVCC_COUNT_ONLY, RANGE(key, end), .revision = revision) ? -1 :
+	       direct_response->count;
+}
+
+static s64 keys_of(s64 lease)
+{
+	return CALL(PBFT_MVCC_LEASE, PBFT_MVCC_KEYS_ONLY, .lease = lease) ? -1 :
+	       (s64)direct_response->n_kvs;
+}
+
+/* Delete a range as released clients do, and return the request's code. */
+static u8 raw_delete(struct pbft_slice key, struct pbft_slice end)
+{
+	u8 op[2048] = { MVCC_MAGIC, MVCC_OP_REQUESTS, PBFT_MVCC_DELETE };
+	struct pbft_kv_writer w = { op, sizeof(op), 4 };
+
+	mvcc_put_range(&w, key, end);
+	return direct_execute(RAW, op, w.len).p[6];
+}
+
+static void finish_deletion(void)
+{
+	direct.ticking = true;
+	for (u32 i = 0; i < 30 && direct_records(MVCC_DELETION); i++)
+		direct_run(NSEC_PER_SEC);
+	direct_run(NSEC_PER_SEC);
+}
+
+static void long_keys(void)
+{
+	const struct pbft_slice longest = LONG(PBFT_MVCC_LONG_KEY_MAX);
+	struct pbft_slice key, end;
+	struct direct_watch w;
+	u8 buf[MVCC_BOUND_MAX];
+
+	direct_open(1ull << 32);
+	direct_watch(&w, LONG(600), TEXT(""), 0);
+	ok(CALL(PBFT_MVCC_PUT, .key = LONG(600)) == PBFT_MVCC_LONG_KEY && !PUT("z", "") &&
+	   !CALL(PBFT_MVCC_RANGE, .key = LONG(600), .end = TEXT("zz")) && direct_response->count == 1,
+	   "before cluster version 3 a long key is refused, but a long bound works");
+	pbft_store_enable_version(direct.st, 3);
+	ok(!raw_delete(LONG(501), TEXT("")), "a truncated key is accepted while no long key is like it");
+	ok(!CALL(PBFT_MVCC_PUT, .key = longest, .value = LONG(sizeof(bytes))) &&
+	   !CALL(PBFT_MVCC_RANGE, .key = longest) &&
+	   !mvcc_cmp(direct_response->kvs->value, LONG(sizeof(bytes))) && !pbft_store_verify(direct.st),
+	   "the longest key holds the largest value");
+	ok(CALL(PBFT_MVCC_PUT, .key = LONG(longest.len + 1)) == PBFT_MVCC_LONG_KEY &&
+	   !CALL(PBFT_MVCC_DELETE, .key = LONG(9000)) && !direct_response->count,
+	   "a longer key is refused, and is not mistaken for the longest");
+	CALL(PBFT_MVCC_PUT, .key = LONG(501));
+	direct_run(NSEC_PER_SEC / 10);
+	CALL(PBFT_MVCC_PUT, .key = LONG(600));
+	direct_run(NSEC_PER_SEC / 10);
+	ok(w.events == 1 && !w.err, "a watch from before the switch is woken, and gets only its key");
+	ok(raw_delete(LONG(501), TEXT("")) == PBFT_MVCC_LONG_KEY &&
+	   raw_delete(TEXT("a"), LONG(501)) == PBFT_MVCC_LONG_KEY && count_at("a", "z", 0) == 3,
+	   "a released client's truncated bounds delete no other keys");
+	pbft_mvcc_prefix(LONG(600), &key, &end, buf);
+	ok(!CALL(PBFT_MVCC_DELETE, .key = key, .end = end) && !direct_response->count,
+	   "pbft_mvcc_prefix() gives an empty range for a prefix that exceeds its buffer");
+	pbft_mvcc_long_prefix(LONG(600), &key, &end, buf);
+	ok(!CALL(PBFT_MVCC_DELETE, .key = key, .end = end) && direct_response->count == 2,
+	   "pbft_mvcc_long_prefix() gives the range of a long prefix");
+	CALL(PBFT_MVCC_GRANT, .lease = -1, .ttl = 1000);
+	fill('a', 300, PBFT_MVCC_KEY_MAX, -1);
+	fill('b', 1500, longest.len, -1);
+	ok(keys_of(-1) == 1800 && !GET("a", .end = TEXT("c")) && direct_response->n_kvs == 1800,
+	   "many pages of long keys are listed, each key once");
+	ok(!CALL(PBFT_MVCC_REVOKE, .lease = -1) && direct_records(MVCC_DELETION) &&
+	   !count_at("a", "c", 0), "fewer long keys make a large deletion");
+	finish_deletion();
+	fill('b', 4000, longest.len, 0);
+	ok(!CALL(PBFT_MVCC_DELETE, RANGE("a", "c")) && direct_response->count == 4000,
+	   "long keys are counted without a visit to each part");
+	direct_close();
+}
+
+static void plain_operations(void)
+{
+	u8 op[64];
+
+	ok(*direct_execute(RAW, op, pbft_kv_get(op, sizeof(op), "a009000", 7)).p == PBFT_KV_NOT_FOUND &&
+	   direct_execute(RAW, op, pbft_kv_list(op, sizeof(op), "a", 1, "", 0, 9)).left == 2 &&
+	   *direct_execute(RAW, op, pbft_kv_delete(op, sizeof(op), "a009001", 7)).p == PBFT_KV_NOT_FOUND,
+	   "plain operations do not find the deleted keys");
+}
+
+/* Return the batch since which an unordered GET of @key has had its result. */
+static u64 unchanged_since(const char *key)
+{
+	u8 op[64];
+	const struct pbft_read read = {
+		RAW, false, 1, 1, op, pbft_kv_get(op, sizeof(op), key, strlen(key)),
+	};
+	struct pbft_result res;
+	u64 since = 0;
+
+	pbft_store_read(direct.st, &read, &res, &since);
+	return since;
+}
+
+static void large_ranges(void)
+{
+	struct pbft_mvcc_request both[] = {
+		{ PBFT_MVCC_DELETE, RANGE("a", "b") }, { PBFT_MVCC_DELETE, RANGE("b", "d") },
+	};
+	struct direct_watch w;
+	s64 before;
+	u64 reads;
+
+	open_version_3();
+	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
+	for (char letter = 'a'; letter <= 'c'; letter++)
+		fill(letter, MANY, 7, 0);
+	PUT("a005000", "", .lease = 7);
+	PUT("z", "", .lease = 7);
+	before = direct_revision();
+	ok(CALL(PBFT_MVCC_TXN, .success = both, .n_success = 2) == PBFT_MVCC_TOO_MANY_KEYS &&
+	   count_at("a", "d", 0) == 3 * MANY, "two large deletions in one transaction are refused");
+	direct.ticking = false;
+	direct.largest_batch = 0;
+	pbft_recent_changes(direct.st);
+	ok(!direct_call(both) && direct_response->count == MANY && !count_at("a", "b", 0) &&
+	   count_at("a", "b", before) == MANY, "a large deletion takes effect at once, in one revision");
+	ok(!pbft_recent_changes(direct.st) && unchanged_since("a009000") == direct.st->head.seq,
+	   "it invalidates the cached reads of keys that it has not written yet");
+	plain_operations();
+	ok(keys_of(7) == 1, "a lease does not list the deleted keys");
+	ok(raw_delete(TEXT("b"), TEXT("c")) == MVCC_BUSY && !raw_delete(TEXT("b"), TEXT("b0001")),
+	   "a second large deletion has to wait, and a small one does not");
+	direct_watch(&w, TEXT("b"), TEXT("c"), before + 1);
+	direct_run(NSEC_PER_SEC);
+	ok(w.events == 100, "a watch of other keys does not wait");
+	pbft_mvcc_watch_close(w.w);
+	direct_watch(&w, TEXT("a"), TEXT("b"), before + 1);
+	pbft_mvcc_watch_sync(w.w, direct_revision());
+	reads = direct.reads;
+	direct_run(NSEC_PER_SEC);
+	ok(!w.events && direct.reads - reads < 100, "a watch of the deleted keys waits without spinning");
+	CALL(PBFT_MVCC_COMPACT, .revision = before + 2);
+	for (u32 i = 0; direct_records(MVCC_DELETION); i++)
+		direct_tick(i % 4, U64_MAX);
+	finish_deletion();
+	ok(w.events == MANY && w.updates == 1, "it then gets all events in one update");
+	ok(direct.largest_batch < MANY * MVCC_DELETE / 8, "no batch has done much of the work");
+	direct_watch(&w, TEXT("b"), TEXT("d"), 0);
+	direct.ticking = false;
+	direct_run(NSEC_PER_SEC);
+	for (u32 i = 0; i < 100; i++)
+		direct_tick(i % 4, U64_MAX);
+	direct_call(both + 1);
+	PUT("z", "");
+	CALL(PBFT_MVCC_COMPACT, .revision = direct_revision());
+	for (u32 i = 0; i < 50; i++)
+		direct_tick(i % 4, U64_MAX);
+	finish_deletion();
+	ok(w.events == 2 * MANY - 100, "a compaction does not end the watches that have to wait");
+	direct_close();
+}
+
+static void large_leases(void)
+{
+	const u8 grant[18] = { MVCC_MAGIC, PBFT_MVCC_GRANT, 1, [10] = 2 };
+	struct direct_watch w;
+	s64 before;
+
+	open_version_3();
+	direct.ticking = false;
+	for (s64 id = 1; id <= 3; id++) {
+		CALL(PBFT_MVCC_GRANT, .lease = id, .ttl = 2);
+		fill('a' + id - 1, id < 3 ? MANY : 1, 7, id);
+	}
+	PUT("a005000", "detached");
+	ok(keys_of(2) == MANY, "a lease holds more than 16384 keys");
+	before = direct_revision();
+	for (u32 i = 0; i < 100 && !direct_records(MVCC_DELETION); i++)
+		direct_tick(i % 4, U64_MAX);
+	ok(count_at("a", "b", 0) == 1 && !keys_of(1), "its expiry takes effect at once");
+	ok(count_at("b", "c", 0) == MANY && !count_at("c", "d", 0),
+	   "a second large lease waits, and does not delay a small one");
+	ok(direct_execute(RAW, grant, sizeof(grant)).p[1] == MVCC_BUSY, "its id is not free yet");
+	direct_watch(&w, TEXT("c"), TEXT("d"), before + 1);
+	direct_run(NSEC_PER_SEC);
+	ok(w.events == 1, "a watch outside the common prefix of its keys does not wait");
+	pbft_mvcc_watch_close(w.w);
+	direct_watch(&w, TEXT("a"), TEXT("c"), before + 1);
+	finish_deletion();
+	ok(w.events == 2 * MANY - 1 && direct_revision() == before + 3 &&
+	   !direct_records(MVCC_ATTACHED) && !mvcc_needs_ticks(direct.st),
+	   "each lease ends in one revision, and the ticks stop");
+	direct_close();
+}
+
+static void restored_revisions(void)
+{
+	s64 revision[2];
+
+	for (u32 i = 0; i < 2; i++) {
+		open_version_3();
+		direct.agreed = (2713910400 + i) * NSEC_PER_SEC;	/* the start of 2056 */
+		direct_restore();
+		PUT("a", "");
+		revision[i] = direct_revision();
+		direct_close();
+	}
+	ok(revision[1] < 100000000000000 && revision[1] == revision[0] + 100000,
+	   "revisions after a restore have 14 digits, and pass those of an earlier restore");
+}
+
+int main(void)
+{
+	memset(bytes, 'k', sizeof(bytes));
+	long_keys();
+	large_ranges();
+	large_leases();
+	restored_revisions();
+	return done_testing();
+}
