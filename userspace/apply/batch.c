@@ -520,14 +520,13 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 	 *
 	 * Do not cache a READ with several operations (@packed) as a whole either. offer.c caches
 	 * each of its operations separately.
+	 *
+	 * For a client with a role, turn the invalidation tags into an entry in the role's scope.
+	 * An answer with tags would open the unrestricted clients' cached results to it.
 	 */
 	if (op.immutable || follows || packed)
 		pbft_recent_uncached(st);
-	/*
-	 * An answer with invalidation tags would open the unrestricted clients' cached results to
-	 * this client. Turn the tags into an entry in the scope of its role.
-	 */
-	if (op.role)
+	else if (op.role)
 		pbft_offer_read(&op);
 	return 1;
 }
