@@ -278,6 +278,25 @@ make_conf()
 		$set_args >"$CONF" || bail "genconf"
 }
 
+# Give the cluster file of make_conf an administrator, whose key is $T/admin.
+add_admin()
+{
+	pbftctl genkey "$T/admin" >/dev/null
+	pbftctl found -c "$CONF" --admin "$T/admin" "$KEYS"/replica-?.key >"$T/founded" ||
+		bail "no founding"
+	mv "$T/founded" "$CONF"
+}
+
+ask_members() { in_ns c pbftctl "$@" -c "$CONF" -k "$KEYS/client-109.key" --timeout "$WAIT_MAX"; }
+has_roles() { ask_members members | grep -q '^cluster version'; }
+
+# submit_change STEP...: let that administrator write, sign and submit a change
+submit_change()
+{
+	pbftctl change -c "$CONF" "$@" >"$T/change" &&
+		pbftctl sign "$T/change" -c "$CONF" -k "$T/admin" && ask_members submit "$T/change"
+}
+
 # kernel_setconf I [OPTION...]: create and configure the kernel instance of replica I
 kernel_setconf()
 {

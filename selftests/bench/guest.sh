@@ -44,6 +44,7 @@ DEVICE_MB=16
 FLUSH_MS=20
 FLUSHES=200
 SLOW_JOURNALS=	# set: the clusters j and w have their journals on devices with slow flushes
+ROLES=		# set: the cluster has an administrator, and machines.sh gives client 101 a role
 ON_CLIENTS=
 ON_REPLICAS=
 LINES_OF_PROFILE=40
@@ -214,6 +215,7 @@ cluster()
 	*) security=Mac=$MAC ;;
 	esac
 	make_conf $N $security Heartbeat=600s StatusInterval=2s Timeout=30s $SET
+	[ -z "$ROLES" ] || add_admin
 	case $1 in
 	k) each kernel_null "$2"; each kernel_first ;;
 	d) each kernel_setconf; each kernel_first; each null_daemon "$2" ;;

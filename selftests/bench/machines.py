@@ -59,6 +59,11 @@ LOADS = [
     Load("large", "`put`, ten replicas, 32 clients", 32, 400, "-w put", 10),
 ]
 FLUSHES = "flushes"     # the name of the one row that is timed
+ROLES = "roles"         # the name of the rows that run without and with a role
+ROLE_LOADS = [Load(name, title, 1, 4000, f"{options} --key-space 16 --depth 64")
+              for name, title, options in (("put", "`put`", "-w put"), ("get", "`get`", "-w get"),
+                                           ("etcd-put", "etcd `Put`", "-w put --mvcc"),
+                                           ("range", "etcd `Range`", "-w get --mvcc"))]
 
 
 class Result(NamedTuple):
@@ -98,10 +103,10 @@ def run(kernel: bool, options: str, replicas: int, *settings: str) -> list[str]:
     return text.splitlines()
 
 
-def count(kernel: bool, loads: list[Load], options: str) -> dict[str, Result]:
+def count(kernel: bool, loads: list[Load], options: str, *settings: str) -> dict[str, Result]:
     """Run the loads, which all have the same number of replicas, on one cluster."""
     rows = [f"{x.name}:{x.clients}:{x.operations}:{x.options.replace(' ', ',')}" for x in loads]
-    lines = run(kernel, options, loads[0].replicas, f"ROWS={' '.join(rows)}")
+    lines = run(kernel, options, loads[0].replicas, f"ROWS={' '.join(rows)}", *settings)
     fields = [line.split() for line in lines if line.startswith("BENCH machines ")]
     results = {}
     for load, (_, _, _, _, *counts, answer) in zip(loads, fields, strict=True):
@@ -177,6 +182,20 @@ def page(loads: list[Load], kernel: dict[str, Result], user: dict[str, Result],
                  ", ".join(f"{busy / idle:.2f}" for idle, busy in reads)]] if reads else [])]
 
 
+def roles(options: str) -> list[str]:
+    """Compare a busy client without a role to one with a role. Throughput is inverse to work."""
+    loads = [x._replace(name=kind + x.name) for x in ROLE_LOADS for kind in ("", "role-")]
+    both = both_kinds(lambda kernel: count(kernel, loads, options, "ROLES=1"))
+    rows = []
+    for load in ROLE_LOADS:
+        free, bound = ([(x[name].primary + 3 * x[name].backup) / 4 for x in both]
+                       for name in (load.name, "role-" + load.name))
+        ratios = [a / b for a, b in zip(free, bound)]
+        rows.append([load.title, *(f"{k:.2f}, {u:.2f}" for k, u in (free, bound, ratios))])
+    return table(["one busy client", "a replica, no role", "with a role", "ratio of throughput"],
+                 rows)
+
+
 def summary(short: bool) -> list[str]:
     """Return the table with which the demo ends under emulation."""
     names = ("put", "get") if short else ("put", "get", "miss", "range")
@@ -193,7 +212,7 @@ def summary(short: bool) -> list[str]:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    names = [*(x.name for x in LOADS), FLUSHES]
+    names = [*(x.name for x in LOADS), FLUSHES, ROLES]
     parser.add_argument("loads", nargs="*", metavar="LOAD",
                         help="run only these: " + ", ".join(names))
     parser.add_argument("--pbftd", default="", metavar="OPTIONS", help="as in --pbftd=--no-cache")
@@ -205,10 +224,11 @@ def main() -> int:
     try:
         kernel, user = compare(loads, args.pbftd)
         reads = both_kinds(lambda kind: time_reads(kind, args.pbftd)) if FLUSHES in chosen else None
+        with_roles = roles(args.pbftd) if ROLES in chosen else []
     except Failed as e:
         print(f"bench: {e}", file=sys.stderr)
         return 1
-    text = "\n".join(page(loads, kernel, user, reads))
+    text = "\n".join(page(loads, kernel, user, reads) + with_roles)
     out = Path(BUILD, "bench")
     out.mkdir(exist_ok=True)
     (out / "machines.md").write_text(text)

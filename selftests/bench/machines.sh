@@ -3,7 +3,8 @@
 # The part "machines" of guest.sh, which machines.py runs. It puts the one cluster in $CLUSTERS
 # under each load of $ROWS, and prints what floor/pbft_meter.c has measured. A row is
 # NAME:CLIENTS:OPERATIONS:OPTIONS, with commas between the options of pbft-bench. With
-# SLOW_JOURNALS it times reads instead, without writers and beside them.
+# SLOW_JOURNALS it times reads instead, without writers and beside them. With ROLES, a row whose
+# name begins with "role-" has a client with a role.
 
 METER=/proc/pbft_meter
 
@@ -18,9 +19,10 @@ await_vote() { wait_until has_voted "$1"; }
 
 bench()
 {
-	last=$((99 + $1)) count=$2
+	case ${row-} in role-*) first=101 ;; *) first=100 ;; esac
+	last=$((first - 1 + $1)) count=$2
 	shift 2
-	ip netns exec "${NS}c" pbft-bench -c "$CONF" --keys "$KEYS" --clients "100-$last" \
+	ip netns exec "${NS}c" pbft-bench -c "$CONF" --keys "$KEYS" --clients "$first-$last" \
 		-t "$DEADLINE" -n "$count" --warmup 0 "$@" >"$T/check" 2>&1 && return
 	diag "$(cat "$T/check")"
 	bail "pbft-bench $*"
@@ -76,6 +78,10 @@ time_reads_beside_writers()
 
 insmod /bench/pbft_meter.ko || bail "pbft_meter.ko cannot be loaded"
 each await_vote
+if [ -n "$ROLES" ]; then
+	{ wait_until has_roles && submit_change allow bench write bench- assign 101 bench; } ||
+		bail "the client gets no role"
+fi
 bench 1 1000 -w put --sequential --depth 64
 each add_replica
 tell_meter c 16

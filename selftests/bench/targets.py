@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 """Measure userspace replicas, and compare them with etcd: `make bench-targets`.
 
-usage: targets.py [throughput] [disk] [curve] [wan]
+usage: targets.py [throughput] [roles] [disk] [curve] [wan]
 
 Prints Markdown. Systems that are compared take turns, and each figure is the median of ROUNDS
 rounds. WAN_SECONDS is the length of the run over the slow link.
@@ -57,6 +57,24 @@ def throughput() -> Iterator[str]:
                 rounds = [[cluster.load(work, clients, *TIMES, "-d", depth)["throughput"]
                            for cluster in both] for _ in range(ROUNDS + 1)][1:]
                 yield row(f"`{work}`, {who}", [r[0] for r in rounds], [r[1] for r in rounds], 0)
+
+
+def roles() -> Iterator[str]:
+    yield "## Roles\n\nOperations a second of 4 clients with 64 outstanding, as above.\n"
+    yield from table("with a role", "without")
+    with ExitStack() as stack:
+        cluster = Replicas(stack, MEMORY, INIT)
+        cluster.add_admin()
+        cluster.start(lambda i: [*cluster.store(i), "--service", "mvcc"])
+        cluster.change(*(f"allow bench write {prefix}" for prefix in ("/a/", "/b/", "bench-")))
+
+        def measure(work: str, role: str) -> float:
+            cluster.change(*(f"assign {client} {role}" for client in range(100, 104)))
+            return float(cluster.load(work, 4, *TIMES, "-d", 64)["throughput"])
+
+        for work in "put", "get":
+            rounds = [(measure(work, "bench"), measure(work, "all")) for _ in range(ROUNDS + 1)][1:]
+            yield row(f"`{work}`", [r[0] for r in rounds], [r[1] for r in rounds], 0)
 
 
 def disk() -> Iterator[str]:
@@ -122,7 +140,7 @@ def wan() -> Iterator[str]:
 
 
 def main() -> None:
-    parts = {part.__name__: part for part in (throughput, disk, curve, wan)}
+    parts = {part.__name__: part for part in (throughput, roles, disk, curve, wan)}
     if not set(sys.argv[1:]) <= set(parts):
         sys.exit(__doc__)
     OUT.mkdir(parents=True, exist_ok=True)

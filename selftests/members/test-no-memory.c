@@ -50,6 +50,7 @@ static int execute(u32 client, struct pbft_members *after, u32 from, u32 to)
 	int rc;
 
 	pbft_members_free(after);
+	after->version = PBFT_VERSION_ROLES;
 	if (m.bytes && pbft_members_decode(after, m.bytes, m.len))
 		abort();
 	allocations = 0;
@@ -129,7 +130,8 @@ int main(void)
 
 	make_bootstrap(first_file(), 0xf);
 	sweep("the bootstrap certificate", 100, 0);
-	snprintf(steps, sizeof(steps), "client 110 %s set Window=64", public_text(110));
+	snprintf(steps, sizeof(steps), "client 110 %s set Window=64 allow r read a assign 110 r",
+		 public_text(110));
 	make_change(m.now, steps, "12");
 	next_op.body[next_op_len - PBFT_MEMBERS_HEAD - 60] = 'A';
 	next_op.body[next_op_len - PBFT_MEMBERS_HEAD - 61] = 'A';

@@ -26,14 +26,6 @@ standbys()
 	done
 }
 
-ask() { in_ns c pbftctl "$@" -c "$CONF" -k "$KEYS/client-109.key" --timeout "$WAIT_MAX"; }
-
-change()
-{
-	pbftctl change -c "$CONF" "$@" >"$T/change" && pbftctl sign "$T/change" -c "$CONF" -k "$T/admin" &&
-		ask submit "$T/change"
-}
-
 # votes MACHINE...: wait until these machines vote in the epoch of $CONF, and have caught up
 votes()
 {
@@ -51,23 +43,21 @@ need_module
 KINDS='k k k k k u k k k k k'
 make_net 11
 make_conf 4 CheckpointInterval=8 Window=32 Timeout=2s StatusInterval=300ms Heartbeat=3s
-pbftctl genkey "$T/admin" >/dev/null
-pbftctl found -c "$CONF" --admin "$T/admin" "$KEYS"/replica-?.key >"$T/founded" || bail "no founding"
-mv "$T/founded" "$CONF"
+add_admin
 for m in 0 1 2 3; do boot $m --genesis; done
-check "seven machines are added as standbys" change "$(standbys 4 5 6 7 8 9 10)"
+check "seven machines are added as standbys" submit_change "$(standbys 4 5 6 7 8 9 10)"
 records "$T/first.rec" 1 50
 check "records are stored" kv load "$T/first.rec"
 start_bench load 101-102 --one-socket --rate 4 --seconds 3000
 
 for m in 4 5 6; do boot $m; done
-check "four voters become seven" change add 4 add 5 add 6 || exit
+check "four voters become seven" submit_change add 4 add 5 add 6 || exit
 check "all seven voters vote" votes 0 1 2 3 4 5 6
 cp "$CONF" "$T/sleeper.conf"
 crash 6 KILL
 for m in 0 1 2; do
 	boot $((m + 7))
-	check "machine $m is replaced" change replace $m $((m + 7)) || exit
+	check "machine $m is replaced" submit_change replace $m $((m + 7)) || exit
 	check "the replaced machine's instance is removed" wait_until no_instance $m
 	end "$(daemon_pid $m)"
 	# shellcheck disable=SC2046 # one word a machine
@@ -82,8 +72,8 @@ check "a client that missed three epochs is served with its old file" \
 
 crash 3 KILL
 boot 10
-check "a change enables the automatic replacement of a failed voter" change set ReplaceAfter=12s
-replaced() { wait_until grep -q 'epoch 6 begins' "$T/pbftd-10.log" && ask members | grep "3  voter *$(endpoint 10)"; }
+check "a change enables the automatic replacement of a failed voter" submit_change set ReplaceAfter=12s
+replaced() { wait_until grep -q 'epoch 6 begins' "$T/pbftd-10.log" && ask_members members | grep "3  voter *$(endpoint 10)"; }
 check "the standby replaces the crashed voter" replaced
 check "the former standby votes" votes 10
 kill "$BENCH"
