@@ -25,7 +25,7 @@ static struct pbft_store *open_to_read(const struct options *o)
 	pbft_store_take_free_pid(opts.dir);
 	progress_begin("checking the database");
 	rc = (opts.check && pbft_store_precheck(&o->store, err, sizeof(err))) ||
-	     pbft_store_open(&st, &opts, err, sizeof(err));
+	     pbft_apply_open(&st, &opts, err, sizeof(err));
 	progress_end();
 	if (rc)
 		report_error("%s", err);
@@ -108,29 +108,36 @@ static int print_redis_record(struct pbft_store *st, struct dump *dump, const MD
 	return 0;
 }
 
-/* Dump the newest version of a key of the service mvcc. Skip records of history and leases. */
-static int print_mvcc_record(struct pbft_store *st, struct dump *dump, const MDB_val *name,
-			     const MDB_val *head)
+static int print_mvcc_record(struct mvcc *m, struct dump *dump, struct pbft_slice key,
+			     const struct mvcc_version *v)
 {
-	const u8 *s = name->mv_data;
-	const u32 klen = name->mv_size - 1;
-	struct mvcc m = { .op = &(struct pbft_op){ .st = st } };
-	u8 value[PBFT_KV_VALUE_MAX];
-	struct pbft_kv_writer w = { value, sizeof(value), 0 };
-	struct mvcc_version v = { 0 };
-	int rc = s[0] == MVCC_HEAD ? mvcc_decode_head(&m, head, &v) : 0;
+	struct pbft_kv_writer w = { malloc(v->vlen ?: 1), v->vlen, 0 };
+	const int rc = w.out ? mvcc_write_value(m, v, &w) : pbft_store_no_memory(m->op->st, "a value");
 
-	if (rc || !v.version)
-		return rc;
-	if (klen > PBFT_KV_KEY_MAX || v.vlen > PBFT_KV_VALUE_MAX) {
-		dump_incomplete(dump, s + 1, klen, DUMP_MVCC_LARGE);
-		return 0;
-	}
-	if (v.lease)
-		dump_incomplete(dump, s + 1, klen, DUMP_MVCC_LEASE);
-	rc = mvcc_write_value(&m, &v, &w);
+	if (v->lease)
+		dump_incomplete(dump, key.data, key.len, DUMP_MVCC_LEASE);
 	if (!rc)
-		dump_record(dump, s + 1, klen, value, v.vlen);
+		dump_record(dump, key.data, key.len, w.out, v->vlen);
+	free(w.out);
+	return rc;
+}
+
+/* Dump the newest version of each key of the service mvcc. */
+static int print_mvcc_records(struct pbft_store *st, struct dump *dump)
+{
+	const struct mvcc_range all = { { "", 1 }, { "", 1 } };
+	struct pbft_op op = { .st = st };
+	struct mvcc_version v;
+	struct pbft_slice key;
+	struct mvcc_walk w;
+	struct mvcc m;
+	int rc = mvcc_init(&m, &op) ?: mvcc_walk_start(&m, &w, &all);
+
+	if (rc)
+		return rc;
+	while (!rc && pbft_output_ok() && (rc = mvcc_walk_next(&m, &w, &key, &v)) > 0)
+		rc = mvcc_exists(&m, key, &v) ? print_mvcc_record(&m, dump, key, &v) : 0;
+	mvcc_walk_end(&w);
 	return rc;
 }
 
@@ -140,20 +147,19 @@ static int print_records(struct pbft_store *st, struct dump *dump)
 	int err = pbft_store_begin(st) ?: pbft_store_check_complete(st), rc;
 	MDB_cursor *cur;
 	MDB_val k, v;
-	bool redis, mvcc;
+	bool redis;
 
 	if (err)
 		return err;
+	if (has_service(st, &pbft_service_mvcc))
+		return print_mvcc_records(st, dump);
 	redis = has_service(st, &pbft_service_redis);
-	mvcc = has_service(st, &pbft_service_mvcc);
 	rc = mdb_cursor_open(st->txn, st->kv, &cur);
 	if (rc)
 		return pbft_store_fail(st, "read the records", rc);
 	while (!err && pbft_output_ok() && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
 		if (redis)
 			err = print_redis_record(st, dump, &k, &v);
-		else if (mvcc)
-			err = print_mvcc_record(st, dump, &k, &v);
 		else
 			dump_record(dump, k.mv_data, k.mv_size, v.mv_data, v.mv_size);
 	}

@@ -110,7 +110,8 @@ check "a reversed range is refused" fails 2 'ends before it begins' watch z a
 check "list shows the key of a large value" is "a
 c
 large" list
-check "dump names the large value that it leaves out" fails 2 'key "large" is left out' dump
+kv 100 --backup dump large >backup && [ "$(wc -c <backup)" -gt 3145728 ]
+ok $? "a backup has the large value"
 kv 100 del large
 
 lease=$(kv 100 lease grant 600) && kv 100 put --lease "$lease" leased 1

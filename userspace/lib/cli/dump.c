@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <endian.h>
 #include <openssl/sha.h>
-#include <pbft/kv.h>
+#include <pbft/mvcc.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,7 +15,7 @@
 /* The next sum is the SHA-256 of the previous sum, the le32 key length, the key and the value. */
 void backup_sum_add(struct backup_sum *sum, const void *key, u32 klen, const void *value, u32 vlen)
 {
-	static u8 bytes[sizeof(sum->sha256) + sizeof(u32) + PBFT_KV_KEY_MAX + PBFT_KV_VALUE_MAX];
+	static u8 bytes[sizeof(sum->sha256) + sizeof(u32) + PBFT_MVCC_LONG_KEY_MAX + PBFT_MVCC_VALUE_MAX];
 	const u32 le_klen = htole32(klen);
 	u8 *end = mempcpy(bytes, sum->sha256, sizeof(sum->sha256));
 
@@ -51,7 +51,7 @@ static bool begins_with_bom(const u8 *key, u32 klen)
 static const char *record_problem(const struct dump *d, const u8 *key, u32 klen, const u8 *value,
 				  u32 vlen)
 {
-	if (!klen || (value && klen > PBFT_KV_KEY_MAX) || vlen > PBFT_KV_VALUE_MAX)
+	if (!klen || (value && klen > PBFT_MVCC_LONG_KEY_MAX) || vlen > PBFT_MVCC_VALUE_MAX)
 		return "is left out: its record has an impossible length";
 	if (d->format == DUMP_JSON || d->format == DUMP_BACKUP)
 		return NULL;

@@ -50,7 +50,6 @@ bool dump_end(struct dump *d);
 #define DUMP_REDIS_EXPIRY	"loses its expiry time: a dump cannot hold one"
 #define DUMP_REDIS_EMPTY	"is left out: a dump cannot hold the empty key"
 /* Why a key of the mvcc service cannot be dumped in full; passed to dump_incomplete(). */
-#define DUMP_MVCC_LARGE		"is left out: a dump holds keys of up to 256 and values of up to 60416 bytes; use pbftctl snapshot save"
 #define DUMP_MVCC_LEASE		"loses its lease: a dump cannot hold one; use pbftctl snapshot save"
 
 #endif /* PBFT_LIB_CLI_DUMP_H */

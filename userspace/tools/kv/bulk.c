@@ -10,7 +10,6 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "lib/util/escape.h"
 #include "tool.h"
 
 struct load {
@@ -18,22 +17,18 @@ struct load {
 	int acked_fd;		/* the --acked file, or -1 */
 };
 
-static int load_encode(struct pipeline *p, struct pending *item, void *out, size_t cap)
+static bool next_record(struct pipeline *p, struct record *r)
 {
 	struct load *l = p->arg;
-	struct record r;
 
-	if (records_next(&l->records, &r) != NEXT_RECORD)
-		return -1;
-	pending_set_key(item, &r);
-	return pbft_kv_put(out, cap, r.key, r.klen, r.value, r.vlen);
+	return records_next(&l->records, r) == NEXT_RECORD;
 }
 
 /*
  * Append a key to the --acked file. This is unbuffered, so that the file is complete even if the
  * process is killed.
  */
-static bool note_acked(struct pipeline *p, const struct pending *r)
+static bool note_acked(struct pipeline *p, const struct pending *r, const struct pbft_slice *found)
 {
 	struct load *l = p->arg;
 	char end = p->tool->nul ? '\0' : '\n';
@@ -48,15 +43,6 @@ static bool note_acked(struct pipeline *p, const struct pending *r)
 	if (!p->tool->lost)
 		report_error("%s: cannot append: %s", p->tool->acked, strerror(errno));
 	p->tool->lost = true;
-	return false;
-}
-
-static bool load_result(struct pipeline *p, const struct pending *item, u8 code,
-			struct pbft_kv_reader *rest)
-{
-	if (code == PBFT_KV_OK)
-		return note_acked(p, item);
-	report_error("the key-value service did not store \"%s\"", pbft_escaped(item->key, item->klen));
 	return false;
 }
 
@@ -82,16 +68,17 @@ static int load(struct tool *t, const char *path, enum records_kind kind)
 	struct load l = { .acked_fd = -1 };
 	struct pipeline p = {
 		.tool = t,
-		.verb = "acknowledged",
+		.stores = true,
 		.arg = &l,
-		.encode = load_encode,
-		.result = load_result,
+		.read = next_record,
+		.result = note_acked,
 	};
 	int ret = EXIT_USAGE;
 	struct record more;
 
-	if (records_open(&l.records, path, kind, t->nul) && open_acked(t, &l)) {
+	if (records_open(&l.records, path, kind, t) && open_acked(t, &l)) {
 		p.total = l.records.count;
+		p.needs_mvcc = l.records.needs_mvcc;
 		ret = pipeline_run(&p);
 		if (!ret && records_next(&l.records, &more) != NEXT_END)
 			ret = EXIT_USAGE;

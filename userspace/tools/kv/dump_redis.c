@@ -83,7 +83,8 @@ bool dump_redis_begin(struct dump_redis *r, struct tool *t, struct dump *dump, c
 	 */
 	if (t->open)
 		return true;
-	if (!send_op(t, put_command(begin_op(), "exists", "", 0), &replies))
+	/* Probe with @prefix, because our role may not allow any other key. */
+	if (!send_op(t, put_command(begin_op(), "exists", prefix, strlen(prefix)), &replies))
 		return false;
 	r->active = next_reply(&replies, reply) && reply[0] == ':';
 	if (r->active && !*prefix && strcmp(reply, ":0"))

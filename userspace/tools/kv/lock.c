@@ -120,8 +120,10 @@ static int hold_lock(struct holder *h, char **command)
 		return h->status;
 	report_error("the lock is lost, because %s%s",
 		     h->lost == -ETIMEDOUT ? "its lease could not be renewed in time" :
-		     h->lost > 0 ? "its lease has ended or its key was deleted" :
-		     pbft_mvcc_strerror(h->lost), h->child ? "; the command is stopped" : "");
+		     h->lost > 0 && h->lost != PBFT_MVCC_DENIED ?
+		     "its lease has ended or its key was deleted" :
+		     pbft_mvcc_explain(h->t->mvcc, h->lost),
+		     h->child ? "; the command is stopped" : "");
 	if (h->child)
 		supervisor_stop(h->child);
 	h->child = 0;

@@ -7,13 +7,18 @@
 #include "mvcc.h"
 
 #define PAGE_KEYS	256
+#define PAGE_BYTES	(32 << 20)
+
+const char *mvcc_error_text(struct tool *t, int err)
+{
+	return err == -ETIMEDOUT ? pbft_client_explain(t->client, err) : pbft_mvcc_explain(t->mvcc, err);
+}
 
 int mvcc_exit_status(struct tool *t, int err)
 {
 	if (!err)
 		return EXIT_DONE;
-	report_error("%s", err == -ETIMEDOUT ? pbft_client_explain(t->client, err) :
-					       pbft_mvcc_strerror(err));
+	report_error("%s", mvcc_error_text(t, err));
 	switch (err) {
 	case -EBUSY:
 	case PBFT_MVCC_KEY_NOT_FOUND:
@@ -22,6 +27,7 @@ int mvcc_exit_status(struct tool *t, int err)
 	case PBFT_MVCC_LEASE_NOT_FOUND:
 	case PBFT_MVCC_LEASE_EXISTS:
 		return EXIT_NO;
+	case PBFT_MVCC_DENIED:
 	case PBFT_MVCC_NO_SPACE:
 	case PBFT_MVCC_OTHER_SERVICE:
 		return EXIT_CLUSTER;
@@ -49,7 +55,7 @@ bool runs_mvcc(struct tool *t, u64 timeout)
 /* ---- arguments and output ------------------------------------------------------------- */
 
 bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_request *rq,
-		u8 buf[PBFT_MVCC_KEY_MAX + 1])
+		u8 buf[PBFT_MVCC_LONG_KEY_MAX + 1])
 {
 	if (t->prefix && argc > 1) {
 		report_error("--prefix and the end of a range exclude each other");
@@ -57,7 +63,7 @@ bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_re
 	}
 	rq->key = pbft_slice_of(argv[0]);
 	if (t->prefix)
-		pbft_mvcc_prefix(rq->key, &rq->key, &rq->end, buf);
+		pbft_mvcc_long_prefix(rq->key, &rq->key, &rq->end, buf);
 	else if (argc > 1)
 		rq->end = pbft_slice_of(argv[1]);
 	if (!rq->key.len)
@@ -210,7 +216,7 @@ int mvcc_del(struct tool *t, char *key)
 {
 	struct pbft_mvcc_request rq = { .type = PBFT_MVCC_DELETE };
 	struct pbft_mvcc_response *res;
-	u8 end[PBFT_MVCC_KEY_MAX + 1];
+	u8 end[PBFT_MVCC_LONG_KEY_MAX + 1];
 	int ret;
 
 	if (!take_range(t, 1, &key, &rq, end))
@@ -221,6 +227,20 @@ int mvcc_del(struct tool *t, char *key)
 }
 
 /* ---- ranges ------------------------------------------------------------------------------- */
+
+/* Read the next page of a range. Where values are large, pages have fewer keys. */
+static int read_page(struct tool *t, struct pbft_mvcc_request *rq, struct pbft_mvcc_response **res)
+{
+	const bool shown = waiting(t);
+	int err;
+
+	pbft_mvcc_set_memory_limit(t->mvcc, PAGE_BYTES);
+	while ((err = pbft_mvcc_call(t->mvcc, rq, t->timeout, res)) == -EFBIG && rq->limit > 1)
+		rq->limit /= 2;
+	rq->limit += rq->limit < PAGE_KEYS;
+	waited(shown);
+	return mvcc_exit_status(t, err);
+}
 
 /* Call @fn for each key in the range of @rq. The keys are read in pages, all at one revision. */
 static int visit_range(struct tool *t, struct pbft_mvcc_request rq,
@@ -233,7 +253,7 @@ static int visit_range(struct tool *t, struct pbft_mvcc_request rq,
 	rq.limit = PAGE_KEYS;
 	do {
 		previous = res;
-		ret = mvcc_request(t, &rq, &res);
+		ret = read_page(t, &rq, &res);
 		pbft_mvcc_response_free(previous);
 		if (ret)
 			return ret;
@@ -260,7 +280,7 @@ static void print_key(void *arg, const struct pbft_mvcc_kv *kv)
 int cmd_range(struct tool *t, int argc, char **argv)
 {
 	struct pbft_mvcc_request rq = { .type = PBFT_MVCC_RANGE, .revision = t->revision };
-	u8 end[PBFT_MVCC_KEY_MAX + 1];
+	u8 end[PBFT_MVCC_LONG_KEY_MAX + 1];
 
 	return take_range(t, argc, argv, &rq, end) ? visit_range(t, rq, print_key, NULL) : EXIT_USAGE;
 }
@@ -272,10 +292,6 @@ static void dump_key(void *dump, const struct pbft_mvcc_kv *kv)
 
 static void dump_pair(void *dump, const struct pbft_mvcc_kv *kv)
 {
-	if (kv->key.len > PBFT_KV_KEY_MAX || kv->value.len > PBFT_KV_VALUE_MAX) {
-		dump_incomplete(dump, kv->key.data, kv->key.len, DUMP_MVCC_LARGE);
-		return;
-	}
 	if (kv->lease)
 		dump_incomplete(dump, kv->key.data, kv->key.len, DUMP_MVCC_LEASE);
 	dump_record(dump, kv->key.data, kv->key.len, kv->value.data, kv->value.len);
@@ -287,9 +303,9 @@ int mvcc_dump(struct tool *t, struct dump *dump, const char *prefix, struct pbft
 	struct pbft_mvcc_request rq = {
 		.type = PBFT_MVCC_RANGE, .flags = values ? 0 : PBFT_MVCC_KEYS_ONLY,
 	};
-	u8 end[PBFT_MVCC_KEY_MAX + 1], start[PBFT_KV_KEY_MAX + 1] = { 0 };
+	u8 end[PBFT_MVCC_LONG_KEY_MAX + 1], start[PBFT_KV_KEY_MAX + 1] = { 0 };
 
-	pbft_mvcc_prefix(pbft_slice_of(prefix), &rq.key, &rq.end, end);
+	pbft_mvcc_long_prefix(pbft_slice_of(prefix), &rq.key, &rq.end, end);
 	if (after.len)
 		rq.key = (struct pbft_slice){ memcpy(start, after.data, after.len), after.len + 1 };
 	return visit_range(t, rq, values ? dump_pair : dump_key, dump);

@@ -7,6 +7,13 @@
 
 #include "tool.h"
 
+/*
+ * Only the service mvcc accepts keys and values beyond the limits of <pbft/kv.h>. Wait this long
+ * for the cluster to confirm that it runs mvcc, before reporting a usage error.
+ */
+#define PROBE_NS	(5 * 1000000000ull)
+
+const char *mvcc_error_text(struct tool *t, int err);
 /* Report @err unless it is 0, and return the matching exit status. */
 int mvcc_exit_status(struct tool *t, int err);
 /* Run one request, and report its failure. The caller frees *@res; @res may be NULL. */
@@ -16,7 +23,7 @@ bool runs_mvcc(struct tool *t, u64 timeout);
 
 /* Set the range of @rq from KEY [END] and --prefix. @buf must live as long as @rq. */
 bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_request *rq,
-		u8 buf[PBFT_MVCC_KEY_MAX + 1]);
+		u8 buf[PBFT_MVCC_LONG_KEY_MAX + 1]);
 /* These store an s64, and return as the parsers of lib/cli/values.h do. */
 const char *parse_lease(void *id, const char *text);
 const char *parse_ttl(void *seconds, const char *text);

@@ -8,54 +8,61 @@
 #include <unistd.h>
 
 #include "lib/util/clock.h"
-#include "tool.h"
+#include "mvcc.h"
 
 #define PROGRESS_NS	100000000ull
+#define OUTSTANDING_BYTES	(4 << 20)
 
-static bool service_answer(u8 status, const void *data, u32 len,
-			   struct pbft_kv_reader *rest, u8 *code)
-{
-	pbft_kv_read_init(rest, data, len);
-	if (status == PBFT_DONE && !pbft_kv_read_u8(rest, code) &&
-	    *code < PBFT_KV_INVALID)
-		return true;
-	if (status == PBFT_REFUSED) {
-		report_error("%s", pbft_kv_refusal(data, len));
-		return false;
-	}
-	report_error("the cluster's answer is not from the key-value service: does it run another service?");
-	return false;
-}
+static struct pending items[PBFT_CLIENT_WINDOW];
 
-static void item_done(void *arg, int err, u8 status, const void *data, u32 len)
+/* @status is an exit status, whose cause has been reported. */
+static void finish(struct pending *item, int status, const struct pbft_slice *found)
 {
-	struct pending *item = arg;
 	struct pipeline *p = item->p;
-	struct pbft_kv_reader rest;
-	u8 code;
 
-	item->busy = false;
-	if (err && !p->status)
-		report_error("operation %llu of %llu: %s", (unsigned long long)item->number,
-			     (unsigned long long)p->total,
-			     p->tool->open ? pbft_open_client_explain(p->tool->open, err) :
-					 pbft_client_explain(p->tool->client, err));
-	if (!err && service_answer(status, data, len, &rest, &code) &&
-	    p->result(p, item, code, &rest))
+	if (!status && p->result(p, item, found))
 		p->done++;
 	else
-		p->status = p->status ?: EXIT_CLUSTER;
+		p->status = p->status ?: status ?: EXIT_CLUSTER;
+	free(item->value);
+	item->busy = false;
+	p->busy--;
 }
 
-static struct pending *free_item(void)
+/* Report only the first failure, because the outstanding operations usually share its cause. */
+static void fail(struct pending *item, const char *why)
 {
-	static struct pending items[PBFT_CLIENT_WINDOW];
-	u32 i;
+	if (!item->p->status)
+		report_error("operation %llu of %llu: %s", (unsigned long long)item->number,
+			     (unsigned long long)item->p->total, why);
+	finish(item, EXIT_CLUSTER, NULL);
+}
 
-	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
-		if (!items[i].busy)
-			return &items[i];
-	return NULL;
+/* ---- operations of the plain store ------------------------------------------------------- */
+
+static void plain_done(void *arg, int err, u8 status, const void *data, u32 len)
+{
+	struct pending *item = arg;
+	const struct tool *t = item->p->tool;
+	struct pbft_kv_reader rest;
+	const u8 *value;
+	u8 code;
+
+	pbft_kv_read_init(&rest, data, len);
+	if (err)
+		fail(item, t->open ? pbft_open_client_explain(t->open, err) :
+				     pbft_client_explain(t->client, err));
+	else if (status == PBFT_REFUSED)
+		fail(item, pbft_kv_refusal(data, len));
+	else if (status != PBFT_DONE || pbft_kv_read_u8(&rest, &code) ||
+		 code > (item->p->stores ? PBFT_KV_OK : PBFT_KV_NOT_FOUND))
+		fail(item, "the cluster's answer is not from the key-value service: does it run another service?");
+	else if (item->p->stores || code == PBFT_KV_NOT_FOUND)
+		finish(item, 0, NULL);
+	else if (pbft_kv_read_string(&rest, &value, &len))
+		fail(item, "the key-value service's answer ends early");
+	else
+		finish(item, 0, &(struct pbft_slice){ value, len });
 }
 
 /* An unregistered client (--open) cannot pipeline, so run the operation synchronously. */
@@ -66,52 +73,123 @@ static void call_open(struct pending *item, const void *op, u32 len)
 	u8 status = 0;
 	const int ret = pbft_open_client_call(t->open, op, len, t->timeout, &status, &result, &len);
 
-	item_done(item, ret, status, result, len);
+	plain_done(item, ret, status, result, len);
 	free(result);
+}
+
+static int submit_plain(struct pending *item)
+{
+	const struct tool *t = item->p->tool;
+	static u8 op[PBFT_OP_MAX];
+	const int len = item->p->stores ?
+		pbft_kv_put(op, sizeof(op), item->key, item->klen, item->value, item->vlen) :
+		pbft_kv_get(op, sizeof(op), item->key, item->klen);
+
+	if (len < 0)
+		return len;
+	if (!t->open)
+		return pbft_client_submit(t->client, op, len, t->timeout, plain_done, item);
+	call_open(item, op, len);
+	return 0;
+}
+
+/* ---- requests of mvcc -------------------------------------------------------------------- */
+
+static void mvcc_done(void *arg, int err, struct pbft_mvcc_response *res)
+{
+	struct pending *item = arg;
+
+	if (err)
+		fail(item, mvcc_error_text(item->p->tool, err));
+	else
+		finish(item, 0, res->n_kvs ? &res->kvs->value : NULL);
+	pbft_mvcc_response_free(res);
+}
+
+/* Requests of mvcc may overtake each other, but the last record of a key must win. */
+static bool must_wait(const struct pending *item)
+{
+	size_t bytes = 0;
+
+	for (const struct pending *other = items; other < items + ARRAY_SIZE(items); other++) {
+		if (!other->busy || other == item)
+			continue;
+		if (other->klen == item->klen && !memcmp(other->key, item->key, item->klen))
+			return true;
+		bytes += other->vlen;
+	}
+	return bytes > OUTSTANDING_BYTES;
+}
+
+static int submit_mvcc(struct pending *item)
+{
+	const struct pipeline *p = item->p;
+	const struct pbft_mvcc_request rq = {
+		.type = p->stores ? PBFT_MVCC_PUT : PBFT_MVCC_RANGE,
+		.key = { item->key, item->klen }, .value = { item->value, p->stores ? item->vlen : 0 },
+	};
+
+	return must_wait(item) ? -EAGAIN :
+	       pbft_mvcc_submit(p->tool->mvcc, &rq, p->tool->timeout, mvcc_done, item);
+}
+
+/* ---- the loop ---------------------------------------------------------------------------- */
+
+/* Read the next record into a free item, of which there must be one. */
+static struct pending *read_item(struct pipeline *p)
+{
+	struct pending *item = items;
+	struct record r;
+
+	if (!p->read(p, &r))
+		return NULL;
+	while (item->busy)
+		item++;
+	item->value = malloc(r.vlen ?: 1);
+	if (!item->value) {
+		report_error("out of memory");
+		return NULL;
+	}
+	item->p = p;
+	item->number = p->next + 1;
+	item->busy = true;
+	item->klen = r.klen;
+	item->vlen = r.vlen;
+	memcpy(item->key, r.key, r.klen);
+	memcpy(item->value, r.value, r.vlen);
+	return item;
 }
 
 /* Return true if an operation was submitted, so that the caller may try another. */
 static bool submit(struct pipeline *p)
 {
-	static u8 op[PBFT_OP_MAX];
-	struct pending *item = p->encoded ?: free_item();
+	struct pending *item;
 	int ret;
 
-	if (!item || p->next == p->total || p->status)
+	if (p->busy == ARRAY_SIZE(items) || p->next == p->total || p->status)
 		return false;
-	if (!p->encoded)
-		p->encoded_len = p->encode(p, item, op, sizeof(op));
-	p->encoded = NULL;
-	if (p->encoded_len < 0) {
+	item = p->waiting ?: read_item(p);
+	if (!item) {
 		p->status = EXIT_USAGE;
 		return false;
 	}
-	item->p = p;
-	item->number = p->next + 1;
-	if (p->tool->open) {
+	p->busy++;
+	ret = p->needs_mvcc ? submit_mvcc(item) : submit_plain(item);
+	p->waiting = ret == -EAGAIN ? item : NULL;
+	if (p->waiting)
+		p->busy--;
+	else if (ret)
+		fail(item, pbft_mvcc_strerror(ret));
+	else
 		p->next++;
-		call_open(item, op, p->encoded_len);
-		return false;
-	}
-	ret = pbft_client_submit(p->tool->client, op, p->encoded_len, p->tool->timeout, item_done,
-				 item);
-	if (ret == -EAGAIN) {
-		p->encoded = item;
-	} else if (ret) {
-		report_error("%s", pbft_client_strerror(ret));
-		p->status = EXIT_CLUSTER;
-	} else {
-		item->busy = true;
-		p->next++;
-	}
-	return !ret;
+	return !ret && !p->tool->open;
 }
 
 static void show(const struct pipeline *p, u64 since, bool last)
 {
 	double seconds = (now_ns() - since) / 1e9;
 
-	fprintf(stderr, "\r%s %llu of %llu, %.0f a second ", p->verb,
+	fprintf(stderr, "\r%s %llu of %llu, %.0f a second ", p->stores ? "acknowledged" : "verified",
 		(unsigned long long)p->done, (unsigned long long)p->total,
 		seconds > 0 ? p->done / seconds : 0);
 	if (last)
@@ -124,11 +202,13 @@ int pipeline_run(struct pipeline *p)
 	u64 start = now_ns(), shown = 0;
 
 	/* After a failure, still collect the results of outstanding operations. */
-	while ((p->next < p->total && !p->status) ||
-	       pbft_client_outstanding(p->tool->client)) {
+	while ((p->next < p->total && !p->status) || p->busy) {
 		while (submit(p))
 			;
-		pbft_client_poll(p->tool->client, PROGRESS_NS);
+		if (p->needs_mvcc)
+			pbft_mvcc_poll(p->tool->mvcc, PROGRESS_NS);
+		else
+			pbft_client_poll(p->tool->client, PROGRESS_NS);
 		if (watched && now_ns() - shown > PROGRESS_NS) {
 			show(p, start, false);
 			shown = now_ns();

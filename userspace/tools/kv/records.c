@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 
 #include "lib/util/escape.h"
-#include "tool.h"
+#include "mvcc.h"
 
 static u8 line[RECORDS_LINE_MAX];
 
@@ -26,14 +26,22 @@ u8 *records_line(struct records *r, size_t *len)
 enum next records_found(struct records *r, struct record *out, const u8 *key, size_t klen,
 			const u8 *value, size_t vlen)
 {
-	if (!klen || klen > PBFT_KV_KEY_MAX) {
-		report_error("%s: the key of record %llu has %zu bytes: 1 to %d are allowed",
-			     r->in.path, (unsigned long long)r->pass.done + 1, klen, PBFT_KV_KEY_MAX);
+	size_t key_max = PBFT_KV_KEY_MAX, value_max = PBFT_KV_VALUE_MAX;
+
+	if (!r->needs_mvcc && (klen > key_max || vlen > value_max) && r->parse != records_parse_dpkg)
+		r->needs_mvcc = runs_mvcc(r->tool, PROBE_NS);
+	if (r->needs_mvcc) {
+		key_max = PBFT_MVCC_LONG_KEY_MAX;
+		value_max = PBFT_MVCC_VALUE_MAX;
+	}
+	if (!klen || klen > key_max) {
+		report_error("%s: the key of record %llu has %zu bytes: 1 to %zu are allowed",
+			     r->in.path, (unsigned long long)r->pass.done + 1, klen, key_max);
 		return NEXT_FAILED;
 	}
-	if (vlen > PBFT_KV_VALUE_MAX) {
-		report_error("%s: the value of key \"%s\" has %zu bytes: at most %d are allowed",
-			     r->in.path, pbft_escaped(key, klen), vlen, PBFT_KV_VALUE_MAX);
+	if (vlen > value_max) {
+		report_error("%s: the value of key \"%s\" has %zu bytes: at most %zu are allowed",
+			     r->in.path, pbft_escaped(key, klen), vlen, value_max);
 		return NEXT_FAILED;
 	}
 	*out = (struct record){ key, value, klen, vlen };
@@ -76,14 +84,14 @@ static enum next parse_line(struct records *r, struct record *out)
 
 static enum next parse_pair(struct records *r, struct record *out)
 {
-	u8 *value = line + PBFT_KV_KEY_MAX;
+	u8 *value = line + PBFT_MVCC_LONG_KEY_MAX;
 	size_t klen, vlen;
 	bool terminated;
 
 	if (input_peek(&r->in) == EOF)
 		return NEXT_END;
-	klen = input_field(&r->in, '\0', line, PBFT_KV_KEY_MAX, &terminated);
-	vlen = input_field(&r->in, '\0', value, PBFT_KV_VALUE_MAX, &terminated);
+	klen = input_field(&r->in, '\0', line, PBFT_MVCC_LONG_KEY_MAX, &terminated);
+	vlen = input_field(&r->in, '\0', value, PBFT_MVCC_VALUE_MAX, &terminated);
 	if (terminated)
 		return records_found(r, out, line, klen, value, vlen);
 	if (input_good(&r->in))
@@ -196,7 +204,7 @@ static void report_warnings(const struct records *r, const struct warnings *d)
 static bool check_all(struct records *r)
 {
 	struct warnings warnings = { 0 };
-	u8 last[PBFT_KV_KEY_MAX];
+	u8 last[PBFT_MVCC_LONG_KEY_MAX];
 	struct record rec;
 	u32 last_len = 0;
 	enum next next;
@@ -264,7 +272,7 @@ static bool unify_lines(struct input *in, bool tabs)
  */
 static bool is_json(struct records *r)
 {
-	const ssize_t len = input_head(&r->in, line, 4 * PBFT_KV_KEY_MAX);
+	const ssize_t len = input_head(&r->in, line, 4 * PBFT_MVCC_LONG_KEY_MAX);
 	const char *text = (const char *)line;
 
 	if (len <= 0 || memchr(line, 0, len))
@@ -274,17 +282,18 @@ static bool is_json(struct records *r)
 	return *text == '{' && text[strcspn(text, "\t\r\n")] != '\t';
 }
 
-bool records_open(struct records *r, const char *path, enum records_kind kind, bool nul)
+bool records_open(struct records *r, const char *path, enum records_kind kind, struct tool *t)
 {
 	*r = (struct records){
-		.nul = nul && (kind == RECORDS_TABLE || kind == RECORDS_KEYS),
+		.tool = t,
+		.nul = t->nul && (kind == RECORDS_TABLE || kind == RECORDS_KEYS),
 		.only_backup = kind == RECORDS_BACKUP,
 	};
 	if (!input_open(&r->in, path) ||
 	    (!r->nul && !input_decode(&r->in, "; with -0 its bytes are taken as they are")))
 		return false;
 	if (kind == RECORDS_TABLE)
-		r->parse = is_json(r) ? records_parse_json : nul ? parse_pair : parse_line;
+		r->parse = is_json(r) ? records_parse_json : t->nul ? parse_pair : parse_line;
 	else if (kind == RECORDS_BACKUP)
 		r->parse = records_parse_json;
 	else

@@ -3,7 +3,7 @@
 #ifndef PBFT_TOOLS_KV_RECORDS_H
 #define PBFT_TOOLS_KV_RECORDS_H
 
-#include <pbft/kv.h>
+#include <pbft/mvcc.h>
 
 #include "input.h"
 #include "lib/cli/dump.h"
@@ -23,12 +23,16 @@ enum records_kind {
 
 enum next { NEXT_FAILED = -1, NEXT_END, NEXT_RECORD };
 
+struct tool;
+
 struct records {
+	struct tool *tool;
 	struct input in;
 	enum next (*parse)(struct records *r, struct record *out);
 	bool nul, only_backup;
 	u64 count;		/* number of records in the file */
 	bool ascending;		/* the keys are sorted, so none occurs twice */
+	bool needs_mvcc;	/* a record exceeds the limits of <pbft/kv.h> */
 
 	struct records_pass {
 		u64 done, line;
@@ -44,7 +48,7 @@ struct records {
  * Open @path and check the whole file, so that a malformed or truncated file has no effect. Return
  * false after reporting the cause. Call records_close() whatever the result.
  */
-bool records_open(struct records *r, const char *path, enum records_kind kind, bool nul);
+bool records_open(struct records *r, const char *path, enum records_kind kind, struct tool *t);
 bool records_rewind(struct records *r);
 /* Read the next record into @out. If NEXT_FAILED is returned, the cause has been reported. */
 enum next records_next(struct records *r, struct record *out);
@@ -59,7 +63,7 @@ bool records_may_append(const char *path, bool nul, bool *cut);
 /* ---- helpers for the parsers of the file formats ---- */
 
 /* The longest line of a record. JSON may need six characters to escape one byte. */
-#define RECORDS_LINE_MAX	(6 * (PBFT_KV_KEY_MAX + PBFT_KV_VALUE_MAX) + 1024)
+#define RECORDS_LINE_MAX	(6 * (PBFT_MVCC_LONG_KEY_MAX + PBFT_MVCC_VALUE_MAX) + 1024)
 
 /*
  * Return the next line, or NULL at the end of the file. *@len is its full length, but only the

@@ -96,7 +96,7 @@ static const char *lost_in_parsing(const u8 *p, const u8 *end, struct json_objec
 
 static enum next parse_record(struct records *r, struct json_object *o, struct record *out)
 {
-	static u8 key[PBFT_KV_KEY_MAX], value[PBFT_KV_VALUE_MAX];
+	static u8 key[PBFT_MVCC_LONG_KEY_MAX], value[PBFT_MVCC_VALUE_MAX];
 	size_t klen, vlen;
 
 	if (r->only_backup && !r->pass.in_backup)

@@ -9,11 +9,6 @@
 #include "mvcc.h"
 
 #define PAGE_RECORDS	512	/* max. records per LIST; fewer are returned if they are large */
-/*
- * Only the service mvcc accepts keys and values beyond the limits of <pbft/kv.h>. Wait this long
- * for the cluster to confirm that it runs mvcc, before reporting a usage error.
- */
-#define PROBE_NS	(5 * 1000000000ull)
 
 static u8 op[PBFT_OP_MAX];
 
@@ -57,8 +52,9 @@ static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 		a->code = PBFT_KV_OK;
 		return true;
 	}
-	if (status == PBFT_REFUSED && pbft_is_revoked_text(a->data, result_len)) {
-		report_error(PBFT_REVOKED_TEXT);
+	if (status == PBFT_REFUSED && (pbft_is_revoked_text(a->data, result_len) ||
+				       pbft_is_denied_text(a->data, result_len))) {
+		report_error("%s", pbft_kv_refusal(a->data, result_len));
 		return false;
 	}
 	if (pbft_kv_read_u8(&a->rest, &a->code) || a->code > PBFT_KV_INVALID) {
@@ -289,9 +285,10 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 	while (good && page.more && pbft_output_ok()) {
 		len = pbft_kv_list(op, sizeof(op), prefix, strlen(prefix), last, last_len,
 				   PAGE_RECORDS);
-		if (!encoded(t, len))
+		a = (struct answer){ .needs_mvcc = require_mvcc(t, len, prefix) };
+		if (!a.needs_mvcc && !encoded(t, len))
 			return EXIT_USAGE;
-		good = ask(t, len, &a);
+		good = !a.needs_mvcc && ask(t, len, &a);
 		/*
 		 * Switch from the key-value operation LIST to mvcc requests if a record is too
 		 * large for LIST. Also switch when dumping a cluster that runs the mvcc service,

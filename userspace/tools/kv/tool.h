@@ -75,37 +75,33 @@ void print_value(const struct tool *t, const char *name, const void *data, u32 l
 
 /* ---- pipeline.c: many operations at a time ---------------------------- */
 
-/* An operation that has no result yet. */
+/* A record whose operation has no result yet. */
 struct pending {
 	struct pipeline *p;
 	u64 number;
 	bool busy;
-	u8 key[PBFT_KV_KEY_MAX];
+	u8 key[PBFT_MVCC_LONG_KEY_MAX];
 	u32 klen;
-	u8 value[PBFT_KV_VALUE_MAX];	/* the value that verify expects */
+	u8 *value;
 	u32 vlen;
 };
 
-static inline void pending_set_key(struct pending *item, const struct record *r)
-{
-	memcpy(item->key, r->key, r->klen);
-	item->klen = r->klen;
-}
-
 struct pipeline {
 	struct tool *tool;
-	const char *verb;	/* for the progress line, such as "verified" */
+	bool stores;		/* put the records; otherwise get their keys */
+	bool needs_mvcc;	/* as in struct records */
 	u64 total;
 	void *arg;
-	/* Encode the next operation in @out. Return its length, or -1 after reporting an error. */
-	int (*encode)(struct pipeline *p, struct pending *item, void *out, size_t cap);
-	/* Handle an operation's result; results arrive in any order. Return false to stop. */
-	bool (*result)(struct pipeline *p, const struct pending *item, u8 code,
-		       struct pbft_kv_reader *rest);
+	/* Read the next record. Return false after reporting an error. */
+	bool (*read)(struct pipeline *p, struct record *r);
+	/*
+	 * Handle an operation's success, in any order. @found is the value that a get has found, or
+	 * NULL. Return false to stop.
+	 */
+	bool (*result)(struct pipeline *p, const struct pending *item, const struct pbft_slice *found);
 	u64 next, done;
-	/* An operation that waits for a free slot in the client's window. */
-	struct pending *encoded;
-	int encoded_len;
+	struct pending *waiting;	/* it has been read, but cannot be submitted yet */
+	u32 busy;			/* the number of outstanding operations */
 	int status;
 };
 

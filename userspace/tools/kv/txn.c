@@ -28,7 +28,7 @@ struct parser {
 	bool has_keywords;
 	struct pbft_mvcc_compare compares[PBFT_MVCC_LIST_MAX];
 	struct pbft_mvcc_request requests[2][PBFT_MVCC_LIST_MAX];
-	u8 ends[2][PBFT_MVCC_LIST_MAX][PBFT_MVCC_KEY_MAX + 1];
+	u8 ends[2][PBFT_MVCC_LIST_MAX][PBFT_MVCC_LONG_KEY_MAX + 1];
 	size_t count[3];
 };
 
@@ -165,7 +165,7 @@ static bool parse_request(struct parser *p, struct pbft_mvcc_request *rq, u8 *en
 		return parse_token(p, BLANKS, "the value is missing; an empty one is \"\"", &rq->value) &&
 		       (!(skip(p, "--lease=") || skip(p, "--lease")) || parse_integer(p, 16, &rq->lease));
 	if (skip(p, "--prefix"))
-		pbft_mvcc_prefix(rq->key, &rq->key, &rq->end, end);
+		pbft_mvcc_long_prefix(rq->key, &rq->key, &rq->end, end);
 	else if (!at_end(p) && strncmp(p->at, "--", 2))
 		return parse_token(p, BLANKS, "", &rq->end);
 	return true;

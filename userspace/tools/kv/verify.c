@@ -84,7 +84,7 @@ static bool count_candidates(struct verify *v)
 		v->candidates = v->records.count;
 		return true;
 	}
-	if ((list && !records_open(&v->acked, list, RECORDS_KEYS, v->tool->nul)) ||
+	if ((list && !records_open(&v->acked, list, RECORDS_KEYS, v->tool)) ||
 	    !key_table_open(&v->table, v->records.count + v->acked.count) ||
 	    !count(v, &v->records) || (list && !count(v, &v->acked)))
 		return false;
@@ -99,8 +99,9 @@ static bool count_candidates(struct verify *v)
 	return v->candidates || !v->unknown;
 }
 
-static bool next_candidate(struct verify *v, struct record *r)
+static bool next_candidate(struct pipeline *p, struct record *r)
 {
+	struct verify *v = p->arg;
 	struct key_entry e;
 	enum next next;
 
@@ -121,18 +122,6 @@ static bool next_candidate(struct verify *v, struct record *r)
 	return false;
 }
 
-static int verify_encode(struct pipeline *p, struct pending *item, void *out, size_t cap)
-{
-	struct record r;
-
-	if (!next_candidate(p->arg, &r))
-		return -1;
-	pending_set_key(item, &r);
-	memcpy(item->value, r.value, r.vlen);
-	item->vlen = r.vlen;
-	return pbft_kv_get(out, cap, r.key, r.klen);
-}
-
 static void record_outcome(struct verify *v, const struct pending *item, bool found, bool matched)
 {
 	v->keys++;
@@ -147,27 +136,20 @@ static void record_outcome(struct verify *v, const struct pending *item, bool fo
 		report_error("more keys are missing or differ, but are not shown");
 }
 
-static bool verify_result(struct pipeline *p, const struct pending *item, u8 code,
-			  struct pbft_kv_reader *rest)
+static bool verify_result(struct pipeline *p, const struct pending *item,
+			  const struct pbft_slice *found)
 {
-	const bool found = code == PBFT_KV_OK;
+	const bool matched = found && found->len == item->vlen &&
+			     !memcmp(found->data, item->value, item->vlen);
 	struct verify *v = p->arg;
 	struct key_entry e;
-	const u8 *value;
-	bool matched;
-	u32 vlen;
 
-	if (found && pbft_kv_read_string(rest, &value, &vlen)) {
-		report_error("the key-value service's answer ends early");
-		return false;
-	}
-	matched = found && vlen == item->vlen && !memcmp(value, item->value, vlen);
 	if (v->table.fd < 0) {
 		record_outcome(v, item, found, matched);
 		return true;
 	}
 	if (key_table_get(&v->table, item->key, item->klen, &e)) {
-		e.found |= found;
+		e.found |= !!found;
 		e.matched |= matched;
 		if (++e.answered == candidates(v, &e))
 			record_outcome(v, item, e.found, e.matched);
@@ -182,10 +164,10 @@ static int compare(struct verify *v)
 {
 	struct pipeline p = {
 		.tool = v->tool,
-		.verb = "verified",
+		.needs_mvcc = v->records.needs_mvcc,
 		.total = v->candidates,
 		.arg = v,
-		.encode = verify_encode,
+		.read = next_candidate,
 		.result = verify_result,
 	};
 	const int ret = pipeline_run(&p);
@@ -204,7 +186,7 @@ static int verify(struct tool *t, const char *path, enum records_kind kind)
 	struct verify v = { .tool = t, .table.fd = -1 };
 	int ret = EXIT_USAGE;
 
-	if (records_open(&v.records, path, kind, t->nul) && count_candidates(&v))
+	if (records_open(&v.records, path, kind, t) && count_candidates(&v))
 		ret = compare(&v);
 	key_table_close(&v.table);
 	records_close(&v.acked);

@@ -72,7 +72,7 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 int cmd_watch(struct tool *t, int argc, char **argv)
 {
 	struct pbft_mvcc_request rq = { 0 };
-	u8 end[PBFT_MVCC_KEY_MAX + 1];
+	u8 end[PBFT_MVCC_LONG_KEY_MAX + 1];
 	struct watching w = { .t = t };
 	struct pbft_mvcc_watch *watch;
 	int err;
@@ -136,6 +136,8 @@ static void polled(void *arg, int err, u8 status, const void *result, u32 len)
 	pbft_kv_read_init(&r, result, len);
 	if (err)
 		report_error("%s", pbft_client_explain(f->w.t->client, err));
+	else if (status == PBFT_REFUSED && pbft_is_denied_text(result, len))
+		report_error("%s", pbft_kv_refusal(result, len));
 	else if (status != PBFT_DONE || !print_entries(f, &r))
 		report_error("the cluster's service publishes no entries; for the service mvcc, use watch");
 	else

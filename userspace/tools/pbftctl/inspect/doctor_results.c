@@ -35,6 +35,8 @@ static int sample_kv(struct pbft_client *c)
 
 		rc = kv_call(c, op, pbft_kv_list(op, sizeof(op), "", 0, from, from_len, PAGE_KEYS),
 			     &result, &size);
+		if (!rc && size > 2 && !memcmp(result, (u8 []){ PBFT_KV_INVALID, PBFT_KV_DENIED }, 2))
+			rc = PBFT_MVCC_DENIED;
 		pbft_kv_read_init(&r, result, rc ? 0 : size);
 		if (pbft_kv_read_u8(&r, &code) || code || pbft_kv_read_u8(&r, &more))
 			more = 0;
@@ -55,7 +57,7 @@ static int sample_kv(struct pbft_client *c)
 
 static int sample_mvcc(struct pbft_client *c)
 {
-	u8 from[PBFT_MVCC_KEY_MAX + 1] = "";
+	u8 from[PBFT_MVCC_LONG_KEY_MAX + 1] = "";
 	struct pbft_mvcc_request page = {
 		.type = PBFT_MVCC_RANGE, .key = { from, 1 }, .end = { "", 1 }, .limit = PAGE_KEYS,
 	};
@@ -71,7 +73,7 @@ static int sample_mvcc(struct pbft_client *c)
 		more = !rc && r->more && r->n_kvs;
 		if (!rc && r->n_kvs) {
 			one.key.len =
-				min_t(size_t, r->kvs[r->n_kvs - 1].key.len, PBFT_MVCC_KEY_MAX);
+				min_t(size_t, r->kvs[r->n_kvs - 1].key.len, PBFT_MVCC_LONG_KEY_MAX);
 			memcpy(from, r->kvs[r->n_kvs - 1].key.data, one.key.len);
 			from[one.key.len] = 0;
 			page.key.len = one.key.len + 1;
@@ -81,7 +83,7 @@ static int sample_mvcc(struct pbft_client *c)
 			rc = pbft_mvcc_call(m, &one, TIMEOUT, NULL);
 	}
 	pbft_mvcc_close(m);
-	return min(rc, 0);
+	return rc == PBFT_MVCC_DENIED ? rc : min(rc, 0);
 }
 
 static int sample_own(struct pbft_client *c, const char *operation)
@@ -159,7 +161,9 @@ void doctor_results(struct doctor *d)
 		return;
 	}
 	rc = audit(d, client, &result);
-	if (rc)
+	if (rc == PBFT_MVCC_DENIED)
+		unchecked(d, "results", "the results that clients get: the check needs -k FILE, with a key whose role may read everything");
+	else if (rc)
 		finding(d, WARNING, "no-result", WHOLE_CLUSTER,
 			"A client on this machine gets no result: %s.\nCheck its key, and that UDP from the replicas reaches any local port.",
 			pbft_client_explain(client, rc));
