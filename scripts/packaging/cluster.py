@@ -140,6 +140,22 @@ class Test:
         for machine in self.machines.values():
             self.await_vote(machine)
 
+    def gateways(self) -> None:
+        for name, port in ("one", 2479), ("two", 2579):
+            self.admin.run(f"pbftctl invite {name} --client --timeout 600 && "
+                           f"pbftctl join cluster/{name}.bundle --client {name}")
+            self.admin.run("install -D -m 644 /dev/stdin "
+                           f"/etc/systemd/system/pbft-etcd@{name}.service.d/override.conf",
+                           f'[Service]\nEnvironment="OPTIONS=-l {port}"\n')
+            self.admin.run(f"systemctl daemon-reload && systemctl start pbft-etcd@{name}")
+            probe = f"import urllib.request as r; r.urlopen('http://127.0.0.1:{port}/health')"
+            self.admin.run(f'until python3 -c "{probe}"; do '
+                           f"systemctl is-active pbft-etcd@{name} || exit; sleep 1; done")
+        users = self.admin.run("systemctl show -P UID pbft-etcd@one pbft-etcd@two").split()
+        self.admin.run("systemctl stop pbft-etcd@one pbft-etcd@two")
+        if len(set(users)) != 2:
+            raise Failure(f"the gateways run as the users {users}")
+
     def rolling_restart(self) -> None:
         self.admin.run("systemd-run --unit load -p KillSignal=SIGINT pbft-bench -w mix -r 4 "
                        f"-s 3600 -t {WAIT_MAX} --warmup 0 -H /root/history")
@@ -216,6 +232,7 @@ class Test:
     def run(self) -> bool:
         steps = (
             ("four machines with host names are set up by init and join", self.set_up),
+            ("two units pbft-etcd@NAME serve as different users", self.gateways),
             ("a rolling restart delays no client by a tenth of Timeout", self.rolling_restart),
             ("a replica returns after a reboot", self.reboot),
             ("a snapshot is saved, and the cluster confirms it", self.save),

@@ -11,7 +11,7 @@ BASHCOMPDIR ?= $(PREFIX)/share/bash-completion/completions
 ZSHCOMPDIR ?= $(PREFIX)/share/zsh/site-functions
 
 system-tools := $(installed-progs)
-system-units := pbft@.service pbft-etcd.service pbft-redis.service
+system-units := pbft@.service pbft-etcd.service pbft-etcd@.service pbft-redis.service
 with-places = sed 's|@BINDIR@|$(PREFIX)/bin|g; s|@CONFDIR@|$(SYSCONFDIR)/pbft|g'
 
 .PHONY: install-system uninstall-system

@@ -12,29 +12,8 @@
 # shellcheck source=selftests/etcd/lib-vms.sh
 [ "${1-}" != --vms ] || . "$USER_TEST/selftests/etcd/lib-vms.sh"
 
-PATH=$bin/../kubernetes/bin:$PATH
-api_port=$((port + 3))
-
-start_apiserver()
-{
-	kube-apiserver --etcd-servers="http://$endpoint" --bind-address=127.0.0.1 \
-		--advertise-address=127.0.0.1 --endpoint-reconciler-type=none \
-		--secure-port=$api_port --etcd-healthcheck-timeout=60s \
-		--etcd-readycheck-timeout=60s \
-		--tls-cert-file=tls.crt --tls-private-key-file=sa.key --cert-dir=certs \
-		--service-account-key-file=sa.key --service-account-signing-key-file=sa.key \
-		--service-account-issuer=https://127.0.0.1 --service-cluster-ip-range=10.0.0.0/24 \
-		--token-auth-file=tokens.csv --authorization-mode=RBAC --event-ttl=5s \
-		--lease-reuse-duration-seconds=1 --disable-admission-plugins=ServiceAccount "$@" \
-		>>apiserver.log 2>&1 &
-	apiserver=$!
-	pids="$pids $apiserver"
-	within 600 ready || bail "kube-apiserver is not ready: $(tail -n 3 apiserver.log)"
-}
-
-api() { curl -sf --noproxy '*' --cacert tls.crt -H "Authorization: Bearer $token" "$server$1"; }
-ready() { ! gone "$apiserver" || bail "$(tail apiserver.log)"; quiet api /readyz || ! sleep 1; }
-quiet() { "$@" >/dev/null; }
+# shellcheck source=selftests/etcd/lib-kubernetes.sh
+. "$USER_TEST/selftests/etcd/lib-kubernetes.sh"
 
 # Run kubectl, and append its output to the file "seen", which is searched for forgeries at the end.
 k()
@@ -57,22 +36,9 @@ large_is_intact() { k get secret large -o 'jsonpath={.data.large}' | base64 -d |
 # Succeed if pbftctl doctor reports the forged results. Callers retry, because doctor skips that
 # check if its daemon is too busy to answer at once.
 diagnosed() { doctor >findings 2>&1; grep -q 'wrong results' findings; }
-no_events() { api /api/v1/namespaces/demo/events | grep -q '"items": \[\]'; }
 compacted() { ! ctl get --rev 2 none >/dev/null 2>&1 || ! sleep 1; }
 
-skip_without kube-apiserver kubectl etcdctl openssl curl
-token=$(openssl rand -hex 16) server=https://127.0.0.1:$api_port
-echo "$token,admin,1,system:masters" >tokens.csv
-openssl req -x509 -newkey rsa:2048 -nodes -keyout sa.key -subj /CN=demo -days 2 -out tls.crt \
-	-addext subjectAltName=IP:127.0.0.1 2>/dev/null || bail "openssl fails"
-export KUBECONFIG="$dir/kubeconfig" KUBECACHEDIR="$dir/cache" FORGE=genuine:forgery
-cat >kubeconfig <<END
-clusters: [{name: demo, cluster: {server: "$server", certificate-authority: tls.crt}}]
-users: [{name: admin, user: {token: "$token"}}]
-contexts: [{name: demo, context: {cluster: demo, user: admin}}]
-current-context: demo
-END
-
+export FORGE=genuine:forgery
 echo "# Starting four replicas, of which replica 0 forges data, pbft-etcd and kube-apiserver."
 start_cluster
 start_gateway

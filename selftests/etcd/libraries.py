@@ -92,7 +92,7 @@ def json_errors() -> None:
             ("kv/put", '{"key": "YQ==", "lease": 5}', 404, 5, "requested lease not found"),
             ("kv/put", '{"key": "a b"}', 400, 3, '"key" must be a string in base64'),
             ("kv/put", '{"key": "YQ==", "lease": 99999999999999999999}', 400, 3, "64-bit integer"),
-            ("kv/put", '{"key": "%s"}' % ("YWFh" * 200), 400, 3, "the limit is 500 bytes"),
+            ("kv/put", '{"key": "%s"}' % ("YWFh" * 1366), 400, 3, "4096 bytes"),
             ("kv/put", '{"key" 1}', 400, 3, "not valid JSON"),
             ("kv/put", '{"key": "YQ', 400, 3, "ends before"),
             ("kv/put", '{"value": "%s"}' % ("A" * 4000000), 400, 3, "request is too large"),

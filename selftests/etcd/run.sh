@@ -9,7 +9,7 @@ scripts/deps.sh etcd
 scripts/fetch-kubernetes
 scripts/fetch-etcd
 status=0
-for test in differential go-client migrate patroni kubernetes; do
+for test in differential go-client migrate patroni kubernetes tenants; do
 	echo "# $test"
 	"selftests/etcd/$test.sh" || status=1
 done

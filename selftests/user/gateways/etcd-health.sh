@@ -62,6 +62,7 @@ check "after a compaction it is healthy again without a write" within 120 says b
 check "the alarm has ended at the other gateway too" says a v3/maintenance/alarm '"1"}} 200$' -d '{}'
 
 signal STOP
+check "alarms are listed without a quorum" says a v3/maintenance/alarm '"1"}} 200$' -d '{}'
 check "a missing quorum is reported" says b health 'no quorum.* 503$'
 check "the key is not blamed for it" says b metrics '^pbft_etcd_key_refused 0'
 signal CONT

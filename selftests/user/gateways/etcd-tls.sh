@@ -66,4 +66,18 @@ check "a further authority needs no restart" as other
 cp expired.key server.key && cp expired.crt server.crt
 check "the log says that the gateway's certificate has expired" logs "gateway's certificate has expired"
 check "the log explains a client that refuses it" refused client 'the client has ended TLS'
+
+kill "$gateway" && within 60 gone "$gateway"
+for name in server second client2 Client; do issue $name store; done
+mkdir client && issue client/CN=other store
+start_gateway --tls-cert server.crt --tls-key server.key --tls-client-ca store.crt \
+	--tls-client-name client --tls-client-name second --tls-client-name store
+for name in client second; do check "--tls-client-name accepts $name" as $name; done
+for name in client2 Client client/CN=other; do
+	check "it refuses $name" refused $name "under --tls-client-name: /CN=$name,"
+done
+certificate second
+check "the name does not replace the authority" refused second 'under --tls-client-ca'
+check "the option needs TLS" exits 2 'TLS needs' "$bin/pbft-etcd" --tls-client-name client
+check "an empty name is refused" exits 2 'is empty' "$bin/pbft-etcd" --tls-client-name ''
 done_testing

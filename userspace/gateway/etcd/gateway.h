@@ -64,6 +64,7 @@ enum gateway_error {
 
 struct call;
 struct conn;
+struct values;
 
 struct method {
 	const char *service, *name;	/* gRPC names; NULL for a plain HTTP page like /health */
@@ -123,6 +124,7 @@ struct gateway {
 	s64 refused_size;		/* that size, or 0 until it is known */
 	s64 samples[SAMPLES];		/* past revisions, for automatic compaction */
 	s64 compacted;
+	bool compaction_denied;
 	u64 n_samples, sampled_at;
 
 	/* Counters for /metrics (metrics.c). */
@@ -207,6 +209,7 @@ struct call {
 	ProtobufCMessage *request;	/* the request that is decoded but not yet executed */
 	size_t request_len;
 	u32 executing;
+	bool needs_no_quorum;		/* @reply gets NULL if the cluster does not answer soon */
 	bool counted;			/* in conn->requests */
 	enum size_class size;
 	bool held;			/* the response waits for admission */
@@ -249,8 +252,12 @@ void limits_tick(struct gateway *g, u64 now);
 /* Bring the buffers below BUFFERED_MAX. */
 void limits_enforce(struct gateway *g);
 
-/* Load the server's TLS files. Return NULL after reporting an error. */
-struct tls *tls_open(const char *cert, const char *key, const char *client_ca);
+/*
+ * Load the server's TLS files. Unless @names is empty, a client's certificate needs one of these
+ * common names. Return NULL after reporting an error.
+ */
+struct tls *tls_open(const char *cert, const char *key, const char *client_ca,
+		     const struct values *names);
 void tls_close(struct tls *tls);
 /* Load the files again if they have changed, and log it if the certificate is not valid. */
 void tls_refresh(struct tls *tls);

@@ -20,6 +20,9 @@ static const char usage[] =
 "      --tls-cert FILE, --tls-key FILE, --tls-client-ca FILE\n"
 "                       use TLS on TCP ports, and require client certificates signed by\n"
 "                       this CA; the files are read again when they change\n"
+"      --tls-client-name NAME\n"
+"                       accept only client certificates with this common name; may be\n"
+"                       repeated\n"
 "      --listen-metrics ADDRESS\n"
 "                       also serve /health and /metrics on [ADDRESS:]PORT, without TLS\n"
 "      --advertise-client-url URL\n"
@@ -35,6 +38,7 @@ COMMON_USAGE;
 
 static struct gateway gateway = { .progress_interval = 5 * NSEC_PER_SEC };
 static const char *tls_cert, *tls_key, *tls_client_ca;
+static struct values tls_client_names;
 
 static const char *parse_url(void *url, const char *text)
 {
@@ -44,10 +48,13 @@ static const char *parse_url(void *url, const char *text)
 
 static bool open_tls(struct gateway *g)
 {
-	if (!tls_cert && !tls_key && !tls_client_ca)
+	for (int i = 0; i < tls_client_names.count; i++)
+		if (!*tls_client_names.v[i])
+			bad_usage("--tls-client-name is empty: give the common name of a certificate");
+	if (!tls_cert && !tls_key && !tls_client_ca && !tls_client_names.count)
 		return true;
 	if (tls_cert && tls_key && tls_client_ca)
-		g->tls = tls_open(tls_cert, tls_key, tls_client_ca);
+		g->tls = tls_open(tls_cert, tls_key, tls_client_ca, &tls_client_names);
 	else
 		report_error("TLS needs all of --tls-cert, --tls-key and --tls-client-ca");
 	return g->tls;
@@ -154,7 +161,8 @@ int main(int argc, char **argv)
 	const struct opt opts[] = {
 		{ "tls-cert", .value = &tls_cert },
 		{ "tls-key", .value = &tls_key },
-		{ "tls-client-ca", .value = &tls_client_ca },
+		{ "tls-client-ca", .value = &tls_client_ca, .claims = 11 },
+		{ "tls-client-name", .values = &tls_client_names },
 		{ "listen-metrics", .value = &rt.metrics },
 		{ "advertise-client-url", .parse = parse_url, .to = &g->advertise },
 		{ "auto-compaction-retention", .number = &g->retention,

@@ -74,7 +74,7 @@ const char *method_advice(const char *path)
 		{ "leader", ": run \"pbftctl step-down\" on the primary's machine" },
 		{ "member", ": change the replicas with \"pbftctl invite\" or \"pbftctl change\"" },
 		{ "downgrade", ": the cluster version never falls; \"pbftctl members\" shows it" },
-		{ "auth", ": use client certificates, and add or revoke keys with \"pbftctl change\"" },
+		{ "auth", ": a gateway has the role of its key; manage keys and roles with \"pbftctl change\"" },
 		{ "lock", ": use the recipe of your client library, or \"etcdctl lock\"" },
 		{ "election", ": use the recipe of your client library, or \"etcdctl elect\"" },
 	};

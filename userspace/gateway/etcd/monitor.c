@@ -113,12 +113,15 @@ static void probed(void *arg, int err, struct pbft_mvcc_response *res)
 	pbft_mvcc_response_free(res);
 }
 
-/*
- * Ignore the result of an automatic compaction. It fails harmlessly if another gateway has already
- * compacted the history to that revision.
- */
+/* Other errors are harmless, such as that somebody else has already compacted to that revision. */
 static void compacted(void *arg, int err, struct pbft_mvcc_response *res)
 {
+	struct gateway *g = arg;
+
+	if (err == PBFT_MVCC_DENIED && !g->compaction_denied)
+		report_error("--auto-compaction-retention has no effect, so use pbftd --retain: %s",
+			     pbft_mvcc_explain(g->mvcc, err));
+	g->compaction_denied = err == PBFT_MVCC_DENIED;
 	pbft_mvcc_response_free(res);
 }
 
@@ -133,7 +136,7 @@ static void compact(struct gateway *g, u64 now)
 
 	if (!g->retention || g->no_leader || now < g->sampled_at + g->retention / SAMPLES)
 		return;
-	if (*oldest > g->compacted && !pbft_mvcc_submit(g->mvcc, &rq, g->timeout, compacted, NULL))
+	if (*oldest > g->compacted && !pbft_mvcc_submit(g->mvcc, &rq, g->timeout, compacted, g))
 		g->compacted = *oldest;
 	*oldest = g->revision;
 	g->n_samples++;

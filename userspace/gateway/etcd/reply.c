@@ -15,6 +15,7 @@
  */
 #define CLUSTER_ID	0x6b70626674ull		/* "kpbft" */
 #define HEALTH_TIMEOUT	(5 * NSEC_PER_SEC)
+#define BRIEF_TIMEOUT	(2 * NSEC_PER_SEC)
 
 /* etcd's errors. The codes and texts must be exact, because clients recognise errors by them. */
 static const struct {
@@ -34,6 +35,7 @@ static const struct {
 	{ PBFT_MVCC_LEASE_NOT_FOUND, GRPC_NOT_FOUND, "requested lease not found" },
 	{ PBFT_MVCC_LEASE_EXISTS, GRPC_FAILED_PRECONDITION, "lease already exists" },
 	{ PBFT_MVCC_LEASE_TTL, GRPC_OUT_OF_RANGE, "too large lease TTL" },
+	{ PBFT_MVCC_DENIED, GRPC_PERMISSION_DENIED, "permission denied" },
 	{ ERR_VALUE_PROVIDED, GRPC_INVALID_ARGUMENT, "value is provided" },
 	{ ERR_LEASE_PROVIDED, GRPC_INVALID_ARGUMENT, "lease is provided" },
 	{ ERR_SORT_OPTION, GRPC_INVALID_ARGUMENT, "invalid sort option" },
@@ -164,6 +166,10 @@ void call_fail(struct call *call, int err)
 		err = -EKEYREVOKED;
 	if (err == ERR_TOO_MANY_REQUESTS)
 		peer_log(&call->conn->peer, "a call is refused: too many requests are under way");
+	/* Clients compare etcd's text, so only the log can name the role and the permission. */
+	if (err == PBFT_MVCC_DENIED)
+		peer_log(&call->conn->peer, "a call of %s is refused: %s", call->method->name,
+			 pbft_mvcc_explain(call->conn->g->mvcc, err));
 	if (err == -ETIMEDOUT && call->deadline && now_ns() >= call->deadline) {
 		call_finish(call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
 		return;
@@ -266,13 +272,10 @@ static void answer(const struct submitted *s, int err, const struct pbft_mvcc_re
 	 */
 	if (err == PBFT_MVCC_LEASE_NOT_FOUND && s->type == PBFT_MVCC_RENEW)
 		call->reply(call, &expired);
-	else if (err && call->method->service)
+	else if (err && call->method->service && !call->needs_no_quorum)
 		call_fail(call, err);
 	else if (!call->finished)
-		/*
-		 * If @err is set here, the call is for a plain HTTP page such as /health. The
-		 * page's handler reports the failure when it sees that @res is NULL.
-		 */
+		/* After an error @res is NULL, which a page such as /health reports itself. */
 		call->reply(call, res);
 }
 
@@ -309,6 +312,8 @@ void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 
 	if (call->deadline > now)
 		timeout = min(timeout, call->deadline - now);
+	if (call->needs_no_quorum)
+		timeout = min_t(u64, timeout / 2 ?: BRIEF_TIMEOUT, BRIEF_TIMEOUT);
 	if (call->deadline && call->deadline <= now)
 		err = -ETIMEDOUT;
 	else if (c->executing >= STREAMS_MAX)

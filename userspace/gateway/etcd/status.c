@@ -82,7 +82,7 @@ static void reply_alarm(struct call *call, const struct pbft_mvcc_response *res)
 	alarm.alarm = PB__ALARM_TYPE__NOSPACE;
 	m.alarms = &alarms;
 	m.n_alarms = store_is_full(call->conn->g);
-	call_send(call, &m, res->revision);
+	call_send(call, &m, call->conn->g->revision);
 }
 
 static void reply_disarmed(struct call *call, const struct pbft_mvcc_response *res)
@@ -93,17 +93,21 @@ static void reply_disarmed(struct call *call, const struct pbft_mvcc_response *r
 
 /*
  * etcd's NOSPACE alarm is only informational here and need not be disarmed, because the store
- * accepts writes again as soon as it has space.
+ * accepts writes again as soon as it has space. Without a quorum, the last known state is reported.
  */
 void status_alarm(struct call *call, const void *request)
 {
 	const Pb__Alarm *rq = request;
+	typeof(call->reply) reply =
+		rq->action == PB__ALARM__ACTION__DEACTIVATE ? reply_disarmed : reply_alarm;
 
+	call->needs_no_quorum = true;
 	if (rq->action == PB__ALARM__ACTION__ACTIVATE)
 		call_refuse(call, GRPC_UNIMPLEMENTED, "pbft-etcd does not let clients raise alarms");
+	else if (call->conn->g->no_leader)
+		reply(call, NULL);
 	else
-		call_submit(call, &read_status,
-			    rq->action == PB__ALARM__ACTION__DEACTIVATE ? reply_disarmed : reply_alarm);
+		call_submit(call, &read_status, reply);
 }
 
 /*

@@ -8,6 +8,7 @@
 
 #include "gateway.h"
 #include "lib/cli/cli.h"
+#include "lib/cli/options.h"
 
 enum { CERT, KEY, CLIENT_CA, FILES };
 
@@ -15,6 +16,7 @@ struct tls {
 	SSL_CTX *ctx;
 	const char *file[FILES];
 	struct stat seen[FILES];	/* as of the last attempt to load them */
+	const struct values *names;
 	bool invalid_logged;
 };
 
@@ -41,15 +43,42 @@ static const char *describe(const X509 *cert)
 	return text;
 }
 
-static int log_verification(int good, X509_STORE_CTX *store)
+/* A subject with several common names is refused, because programs differ in which one counts. */
+static bool has_name(const X509 *cert, const struct values *names)
+{
+	const X509_NAME *subject = X509_get_subject_name(cert);
+	const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+	bool found = false;
+	u8 *name = NULL;
+	int len;
+
+	if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
+		return false;
+	len = ASN1_STRING_to_UTF8(&name, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+	for (int i = 0; len > 0 && i < names->count; i++)
+		found |= strlen(names->v[i]) == (size_t)len && !memcmp(names->v[i], name, len);
+	OPENSSL_free(name);
+	return found;
+}
+
+/* OpenSSL calls this for each certificate of the client's chain, with its own verdict in @good. */
+static int verify(int good, X509_STORE_CTX *store)
 {
 	const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
 	const X509 *cert = X509_STORE_CTX_get_current_cert(store) ?: X509_STORE_CTX_get0_cert(store);
 	const struct conn *c = SSL_get_app_data(ssl);
+	const X509 *leaf = X509_STORE_CTX_get0_cert(store);
+	const struct values *names = c->g->tls->names;
 
+	if (good && names->count && !has_name(leaf, names)) {
+		peer_log(&c->peer, "the client's certificate is refused under --tls-client-name: %s",
+			 describe(leaf));
+		X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
+		return false;
+	}
 	if (!good && X509_STORE_CTX_get_error_depth(store))
 		peer_log(&c->peer, "an authority in the chain of this certificate is refused: %s",
-			 describe(X509_STORE_CTX_get0_cert(store)));
+			 describe(leaf));
 	if (!good)
 		peer_log(&c->peer, "the client's certificate is refused under --tls-client-ca: %s: %s",
 			 X509_verify_cert_error_string(X509_STORE_CTX_get_error(store)), describe(cert));
@@ -121,7 +150,7 @@ static SSL_CTX *load(const char *cert, const char *key, const char *client_ca)
 		return fail(ctx, key, "the certificate's unencrypted private key in PEM format");
 	if (SSL_CTX_load_verify_locations(ctx, client_ca, NULL) != 1)
 		return fail(ctx, client_ca, "CA certificates in PEM format");
-	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, log_verification);
+	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, verify);
 	/* Trust an intermediate authority without its root, which may have signed others too. */
 	X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx), X509_V_FLAG_PARTIAL_CHAIN);
 	SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION);
@@ -184,11 +213,12 @@ void tls_refresh(struct tls *tls)
 	tls->invalid_logged = invalid;
 }
 
-struct tls *tls_open(const char *cert, const char *key, const char *client_ca)
+struct tls *tls_open(const char *cert, const char *key, const char *client_ca,
+		     const struct values *names)
 {
 	static struct tls tls;
 
-	tls = (struct tls){ .file = { cert, key, client_ca } };
+	tls = (struct tls){ .file = { cert, key, client_ca }, .names = names };
 	files_changed(&tls);
 	tls.ctx = load(cert, key, client_ca);
 	return tls.ctx ? &tls : NULL;
@@ -225,7 +255,7 @@ static void log_handshake(struct conn *c)
 	const char *text = ERR_reason_error_string(err) ?: "unknown error";
 	const int reason = ERR_GET_REASON(err);
 
-	/* log_verification() has said why. A probe of the port, which sends nothing, is no news. */
+	/* verify() has said why. A probe of the port, which sends nothing, is no news. */
 	if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED || !BIO_number_read(SSL_get_rbio(c->ssl)))
 		return;
 	if (reason == SSL_R_HTTP_REQUEST || reason == SSL_R_WRONG_VERSION_NUMBER)

@@ -99,6 +99,36 @@ static void deliver(struct watcher *w, const struct pbft_mvcc_update *u)
 	w->had_events |= last > 0;
 }
 
+/* Refuse to create a watch. The stream and its other watches continue. */
+static void refuse(struct watch_stream *s, const char *reason)
+{
+	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
+
+	m.watch_id = NO_WATCH;
+	m.created = true;
+	m.canceled = true;
+	m.cancel_reason = (char *)reason;
+	call_send(s->call, &m, gateway_of(s)->revision);
+}
+
+/* Log that @err ends a watch, and return the reason for its client. */
+static const char *cancel_reason(struct watch_stream *s, int err)
+{
+	peer_log(&s->call->conn->peer, "a watch is canceled: %s",
+		 pbft_mvcc_explain(gateway_of(s)->mvcc, err));
+	if (err == PBFT_MVCC_DENIED)
+		return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
+	return pbft_mvcc_strerror(err);
+}
+
+static void fail_creation(struct watch_stream *s, int err)
+{
+	if (err == PBFT_MVCC_DENIED || err == PBFT_MVCC_LONG_KEY)
+		refuse(s, cancel_reason(s, err));
+	else
+		call_fail(s->call, err);
+}
+
 static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 {
 	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
@@ -115,7 +145,7 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 		s->creating = false;
 		m.created = true;
 		if (err)
-			call_fail(s->call, err);
+			fail_creation(s, err);
 		else
 			call_send(s->call, &m, u->revision);
 	} else if (err) {
@@ -123,7 +153,7 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 		if (err == PBFT_MVCC_COMPACTED)
 			m.compact_revision = u->compacted;
 		else
-			m.cancel_reason = (char *)pbft_mvcc_strerror(err);
+			m.cancel_reason = (char *)cancel_reason(s, err);
 		call_send(s->call, &m, g->revision);
 	} else if (u->n_events) {
 		deliver(w, u);
@@ -242,18 +272,6 @@ static void progress_read(struct call *call, const struct pbft_mvcc_response *re
 
 /* ---- requests -------------------------------------------------------------------- */
 
-static void refuse(struct watch_stream *s, const char *reason)
-{
-	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
-
-	m.watch_id = NO_WATCH;
-	m.created = true;
-	m.canceled = true;
-	m.cancel_reason = (char *)reason;
-	peer_log(&s->call->conn->peer, "a watch is refused: %s", reason);
-	call_send(s->call, &m, gateway_of(s)->revision);
-}
-
 static bool is_empty_range(ProtobufCBinaryData key, ProtobufCBinaryData end)
 {
 	int order;
@@ -287,6 +305,7 @@ static void create(struct watch_stream *s, const Pb__WatchCreate *m)
 	int err;
 
 	if (refusal) {
+		peer_log(&s->call->conn->peer, "a watch is refused: %s", refusal);
 		refuse(s, refusal);
 		return;
 	}
@@ -297,7 +316,7 @@ static void create(struct watch_stream *s, const Pb__WatchCreate *m)
 				   updated, w);
 	if (err) {
 		free(w);
-		call_fail(s->call, err);
+		fail_creation(s, err);
 		return;
 	}
 	while (!m->watch_id && find(s, s->next_id))
