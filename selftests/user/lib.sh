@@ -88,17 +88,24 @@ start()
 	pids="$pids $pid"
 }
 
-# build_release COMMIT: set $old to a directory with the pbftd of this release, or fail if the tree
-# has no history. Tests share one build.
+# build_release COMMIT [PROGRAM...]: set $old to a directory with pbftd and these programs of that
+# release, or fail if the tree has no history. Tests share one build.
 build_release()
 {
-	git -c safe.directory='*' -C "$USER_TEST" cat-file -e "$1:" 2>/dev/null || return
-	old=$USER_TEST/build/release-$1/build/bin
-	# shellcheck disable=SC2016 # the inner shell expands them
-	RELEASE=$1 flock "$USER_TEST/build/release-$1.lock" sh -c '[ -x "$1/build/bin/pbftd" ] ||
-		{ rm -rf "$1" && "$0" "$1" OPT=-O0 build/bin/pbftd; }' \
-		"$USER_TEST/scripts/first-release" "${old%/build/bin}" >make.log 2>&1 ||
-		bail "release $1 cannot be built: $(tail -n 1 make.log)"
+	commit=$1
+	shift
+	git -c safe.directory='*' -C "$USER_TEST" cat-file -e "$commit:" 2>/dev/null || return
+	old=$USER_TEST/build/release-$commit/build/bin
+	(
+		flock 9
+		tree=${old%/build/bin}
+		[ -x "$old/pbftd" ] || { rm -rf "$tree" && RELEASE=$commit \
+			"$USER_TEST/scripts/first-release" "$tree" OPT=-O0 build/bin/pbftd; } || exit
+		for name; do
+			[ -x "$old/$name" ] || make -s -C "$tree" OPT=-O0 "build/bin/$name" || exit
+		done
+	) 9>"$USER_TEST/build/release-$commit.lock" >make.log 2>&1 ||
+		bail "release $commit cannot be built: $(tail -n 1 make.log)"
 }
 
 # start_all [OPTION...]: start four new replicas, and wait until they have answered an operation

@@ -14,7 +14,8 @@ same() { python3 -B "$here/same_results.py" ./execute-log "$bin/execute-log" "$s
 build_old()
 {
 	top=${old%/build/bin}
-	find "$top/build/obj" -name '*.o' ! -path '*/userspace/tools/*' ! -path '*/userspace/gateway/*' \
+	flock "$top.lock" \
+		find "$top/build/obj" -name '*.o' ! -path '*/userspace/tools/*' ! -path '*/userspace/gateway/*' \
 		-exec ar qcsT old.a {} + &&
 		cc -D_GNU_SOURCE -DRELEASE_A8125E34 -I"$top/userspace/include" -I"$top/uapi" -I"$top/kmod" \
 			-I"$top/userspace" -o execute-log "$here/execute-log.c" \
