@@ -25,6 +25,7 @@ static struct voter {
 
 static const struct pbft_vote_kind *kind;
 static u32 votes;
+static u8 zeros[PBFT_MVCC_VALUE_MAX];
 
 static void start(u32 id, u64 seconds)
 {
@@ -59,6 +60,7 @@ static void restart(u64 seconds)
 /* The first @count voters keep an hour, and the others everything. */
 static void begin(u64 limit, u32 version, u32 count)
 {
+	const struct pbft_voter_op size = { .magic = PBFT_LIMIT_MAGIC, .value = cpu_to_le64(limit) };
 	static u32 dirs;
 
 	direct_open(limit);
@@ -67,6 +69,7 @@ static void begin(u64 limit, u32 version, u32 count)
 		pbft_store_enable_version(direct.st, version);
 	for (u32 id = 0; id < VOTERS; id++) {
 		snprintf(voters[id].dir, sizeof(voters[id].dir), "%s%u", test_path("voter"), dirs++);
+		direct_execute(pbft_limit_id(1, id), &size, sizeof(size));
 		mkdir(voters[id].dir, 0700);
 		start(id, id < count ? HOUR : 0);
 	}
@@ -246,8 +249,6 @@ static void restarts(void)
 
 static int put_large(u32 size)
 {
-	static const u8 zeros[PBFT_MVCC_VALUE_MAX];
-
 	return CALL(PBFT_MVCC_PUT, .key = TEXT("large"), .value = { zeros, size });
 }
 
@@ -272,6 +273,50 @@ static void frees_itself(u64 limit, u32 size, bool refusal_seen)
 	end();
 }
 
+struct watcher {
+	u32 events, previous;
+	int err;
+};
+
+static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
+{
+	struct watcher *w = arg;
+
+	w->err = w->err ?: err;
+	w->events += u->n_events;
+	for (size_t i = 0; i < u->n_events; i++)
+		w->previous += !!u->events[i].prev.version;
+}
+
+/* A compaction normally keeps what the last revision has deleted, and here no other can follow. */
+static void emptied_at_once(u64 limit, u32 size)
+{
+	const struct pbft_slice all = { "", 1 };
+	struct pbft_mvcc_watch *watch;
+	struct watcher w = { 0 };
+	u32 keys = 0;
+	char key[16];
+	u64 seq;
+
+	begin(limit, 3, VOTERS);
+	do
+		sprintf(key, "%u", keys++);
+	while (!CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, size }));
+	idle(100);
+	seq = direct.st->head.seq;
+	idle(100);
+	ok(direct.st->head.seq == seq, "a store that %u live keys fill stays idle", keys);
+	pbft_mvcc_watch_open(&watch, direct.m, TEXT(""), all, 0, PBFT_MVCC_PREV_KV, updated, &w);
+	idle(1);
+	CALL(PBFT_MVCC_DELETE, .key = all, .end = all);
+	idle(100);
+	ok(!put_large(200000), "one deletion of them all frees it");
+	idle(2);
+	ok(!w.err && w.events == keys + 1 && w.previous == keys, "a watch sees exactly these writes");
+	pbft_mvcc_watch_close(watch);
+	end();
+}
+
 int main(void)
 {
 	for (u32 i = 0; pbft_votes[i]; i++)
@@ -284,5 +329,7 @@ int main(void)
 	frees_itself(32 << 20, 50000, false);
 	frees_itself(1 << 20, 200000, false);
 	frees_itself(1 << 20, 400000, true);
+	emptied_at_once(1 << 20, 20000);
+	emptied_at_once(4 << 20, 1);
 	return done_testing();
 }
