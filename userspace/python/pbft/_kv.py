@@ -17,6 +17,7 @@ T = TypeVar("T")
 
 _ALL = 2**32 - 1                        # limit for a LIST that returns as many records as fit
 _OK, _NOT_FOUND, _CONFLICT, _INVALID = range(4)
+_DENIED = b"\6"                         # PBFT_KV_DENIED, a reason that follows _INVALID
 
 
 @dataclass(frozen=True)
@@ -28,11 +29,12 @@ class Operation(Generic[T]):
 
     def result(self, answer: Answer) -> T:
         """Return the decoded result, or raise the error that it reports."""
-        if isinstance(answer, Refused) and not isinstance(answer, Denied):
+        if isinstance(answer, Refused):
             result = answer.result
             if result[:1] != bytes([_INVALID]):
                 raise _unexpected()
-            raise Refused(library().pbft_kv_refusal(result, len(result)).decode(), result)
+            kind = Denied if result[1:2] == _DENIED else Refused
+            raise kind(library().pbft_kv_refusal(result, len(result)).decode(), result)
         if isinstance(answer, Error):
             raise answer
         if isinstance(answer, Logged):
