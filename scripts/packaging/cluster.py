@@ -130,7 +130,8 @@ class Test:
         for name, machine in self.machines.items():
             machine.fetch(self.admin, f"cluster/{name}.bundle")
             machine.run(join.replace("m1", name) + " --userspace" * (name in USERSPACE))
-        self.admin.fetch(self.admin, "cluster/clients.bundle")
+        self.admin.run(quick_start("pbftctl invite")[0] + " --timeout 600")
+        self.admin.fetch(self.admin, "cluster/app1.bundle")
         self.admin.run(join_client)
         put, get = (line.replace("pbft-kv", "pbft-kv -t 600") for line in quick_start("pbft-kv"))
         self.admin.run(put)
