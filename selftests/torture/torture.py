@@ -19,10 +19,9 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "userspace/python"))
 
 from torturelib import plan, sandbox            # noqa: E402
-from torturelib.common import BUILD, TOP        # noqa: E402
+from torturelib.common import LAST_RELEASE, RESULTS, TOP  # noqa: E402
 
 OLD_RELEASE = "5934de6"
-RESULTS = BUILD / "torture"
 
 
 def positive(text: str) -> int:
@@ -57,18 +56,18 @@ def parse_arguments() -> argparse.Namespace:
     return options
 
 
-def build_old_release() -> Optional[Path]:
-    """Build OLD_RELEASE, and return the directory of its programs, or None if git lacks it."""
-    tree = RESULTS / f"release-{OLD_RELEASE}"
+def build_release(commit: str) -> Optional[Path]:
+    """Build a release, and return the directory of its programs, or None if git lacks it."""
+    tree = RESULTS / f"release-{commit}"
     if not tree.exists():
-        if subprocess.run(["sh", "-c", f"git -c 'safe.directory=*' cat-file -e {OLD_RELEASE}"],
+        if subprocess.run(["sh", "-c", f"git -c 'safe.directory=*' cat-file -e {commit}"],
                           cwd=TOP, capture_output=True, check=False).returncode:
             return None
-        print(f"# building release {OLD_RELEASE}", flush=True)
+        print(f"# building release {commit}", flush=True)
         RESULTS.mkdir(parents=True, exist_ok=True)
         partial = tree.with_suffix(".partial")
         shutil.rmtree(partial, ignore_errors=True)
-        subprocess.run(["env", "-u", "MAKEFLAGS", f"RELEASE={OLD_RELEASE}",
+        subprocess.run(["env", "-u", "MAKEFLAGS", f"RELEASE={commit}",
                         str(TOP / "scripts/first-release"), str(partial), "B=build", "OPT=-O0",
                         *(f"build/bin/{name}" for name in ("pbftd", "pbftctl", "pbft-service"))],
                        stdout=sys.stderr, check=True)
@@ -109,11 +108,15 @@ def run_seeds(options: argparse.Namespace, seeds: range) -> bool:
     if options.kernel:
         print(f"# release {OLD_RELEASE} does not run in the VM: its seeds use current replicas")
     elif any("old-release" in plan.make(seed) for seed in seeds):
-        if old := options.old or build_old_release():
+        if old := options.old or build_release(OLD_RELEASE):
             arguments.append(f"--old={old.resolve()}")
             skipped = []
         else:
             print(f"# the git history lacks {OLD_RELEASE}: its seeds use current replicas")
+    if any("upgrade" in plan.make(seed) for seed in seeds) and (
+            options.kernel or not build_release(LAST_RELEASE)):
+        print(f"# release {LAST_RELEASE} is not available here: no seed upgrades from it")
+        skipped.append("upgrade")
     print(f"1..{len(seeds) + options.all_pairs}", flush=True)
     run = sandbox.in_vm if options.kernel else sandbox.in_namespaces
     results = []

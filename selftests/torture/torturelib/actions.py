@@ -200,6 +200,24 @@ def migration(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> N
         monitor.wait("the switch to state format 2", has_switched, 0.2)
 
 
+def upgrade(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    """Upgrade one machine after the other. A killed one is upgraded when it returns."""
+    for machine in rng.sample(monitor.cluster.machines, len(monitor.cluster.machines)):
+        machine.programs = PROGRAMS
+        if machine in impaired:
+            continue
+        _stop(monitor, machine, rng)
+        monitor.log(f"{machine} is upgraded")
+        machine.start()
+        monitor.progress(8)
+
+
+def await_version_3(monitor: Monitor) -> None:
+    monitor.wait("cluster version 3", lambda: any(
+        "the cluster version is now 3" in machine.log.read_text(errors="replace")
+        for machine in monitor.cluster.machines), 0.2)
+
+
 def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     """Remove the database of a voter, its journal, or both."""
     voters = monitor.members().voters

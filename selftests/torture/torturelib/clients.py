@@ -54,13 +54,14 @@ def another_machine(name: str) -> Iterator[None]:
 class RegisteredClient:
     """The Python client. With logged, a put is acknowledged as soon as its order is final."""
 
-    def __init__(self, number: int, key: int, logged: bool, remote: bool = False) -> None:
+    def __init__(self, number: int, key: int, logged: bool, remote: bool = False,
+                 timeout: int = TIMEOUT) -> None:
         # Load the built library, so that the package finds it by soname.
         ctypes.CDLL(str(LIBRARY))
         self.files = private_conf(f"client-{number}"), f"keys/client-{key}.key"
         self._logged, self._remote = logged, remote
         with another_machine(f"client-{number}") if remote else contextlib.nullcontext():
-            self.pbft = pbft.Client(*self.files, timeout=TIMEOUT)
+            self.pbft = pbft.Client(*self.files, timeout=timeout)
 
     @contextlib.contextmanager
     def _answered(self) -> Iterator[None]:

@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from .common import HELPERS, PROGRAMS, Failure
+from .common import HELPERS, LAST_PROGRAMS, PROGRAMS, Failure
 from .machine import Machine
 from .network import Network
 from .plan import INIT, Plan
@@ -16,6 +16,7 @@ CONF = "cluster.conf"
 ADMIN_CLIENT = 100      # client id of pbftctl; the workloads use the following ids
 JOB_CLIENT = 107        # the client whose key short-lived processes share
 FAULTY_CLIENT = 108     # the client whose key faulty-client has
+TENANT_CLIENT = 120     # the client that has a role
 BUNDLES = Path("cluster")       # the directory of pbftctl init
 CLOCK_SKEW = 60
 # The timeouts for a VM, which may be emulated.
@@ -35,9 +36,9 @@ class Members(NamedTuple):
         return sum(self.weights[m] for m in failed if m in self.voters) <= self.faults
 
 
-def output_of(*arguments: str) -> str:
+def output_of(*arguments: str, programs: Path = PROGRAMS) -> str:
     """Run a command of pbftctl that needs no answer from the cluster."""
-    done = subprocess.run([PROGRAMS / "pbftctl", *arguments], capture_output=True, text=True,
+    done = subprocess.run([programs / "pbftctl", *arguments], capture_output=True, text=True,
                           errors="replace", check=False)
     if done.returncode:
         raise Failure(f"pbftctl {' '.join(arguments)}: {done.stderr.strip()}")
@@ -58,6 +59,7 @@ class Cluster:
         if self.mixed and old_release:
             for machine in rng.sample(self.machines[:voters], rng.randrange(1, voters)):
                 machine.programs = old_release
+        self.upgrades = "upgrade" in plan and not kernel and LAST_PROGRAMS.exists()
         if kernel:
             for machine in rng.sample(self.machines, rng.randint(voters - 1, len(self.machines))):
                 machine.in_kernel = True
@@ -75,9 +77,12 @@ class Cluster:
 
     def _init(self, slow: bool) -> None:
         """Set the cluster up as users do. All its clients share the key that init makes."""
+        programs = LAST_PROGRAMS if self.upgrades else PROGRAMS
         output_of("init", *(machine.address for machine in self.machines),
-                  *(f"--set={key}={value}" for key, value in SLOW.items() if slow))
+                  *(f"--set={key}={value}" for key, value in SLOW.items() if slow),
+                  programs=programs)
         for machine in self.machines:
+            machine.programs = programs
             machine.join(self.bundle(machine))
         shutil.copy(BUNDLES / CONF, CONF)
         shutil.copy(BUNDLES / "admin.key", "admin.key")

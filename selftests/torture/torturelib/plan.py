@@ -30,10 +30,12 @@ EVIL = "evil-replica"
 INIT = "init"
 DEFAULTS = {"mvcc", "byzantine", "read-only", "encrypt", "state-format-2", "administrators",
             "shared-key"}
-FEATURES = (INIT, *SERVICES, *MODELS, *OPTIONS, *FAULTS, *ACTIONS, EVIL)
+# The probabilities of the features that only such a cluster has. "roles" includes long keys.
+INIT_OPTIONS = {"roles": 0.7, "upgrade": 0.4, "large-deletion": 0.4}
+FEATURES = (INIT, *SERVICES, *MODELS, *OPTIONS, *INIT_OPTIONS, *FAULTS, *ACTIONS, EVIL)
 
 REQUIRES = {"replace-after": "administrators", "membership": "administrators", "cut-off": INIT,
-            "invite": INIT}
+            "invite": INIT, **dict.fromkeys(INIT_OPTIONS, INIT)}
 CONFLICTS = (
     SERVICES, MODELS,
     ("crash", "wrong-results"), ("crash", EVIL),
@@ -145,4 +147,5 @@ def make(seed: int) -> Plan:
         # Replace a machine in any case, under faults that the cluster tolerates.
         faults = rng.choice(((), (), ("kill",), ("pause",)))
         episodes.insert(rng.randint(0, EPISODES), Episode(faults, "invite", rng.getrandbits(32)))
+        features |= {name for name, share in INIT_OPTIONS.items() if rng.random() < share}
     return Plan(seed, frozenset(features), weights, tuple(episodes))

@@ -4,15 +4,15 @@ import json
 from pathlib import Path
 from typing import Optional
 
-from . import actions, coordination, faults, workloads
+from . import actions, coordination, faults, tenant, workloads
 from .checkers import History
-from .cluster import ADMIN_CLIENT, FAULTY_CLIENT, JOB_CLIENT, Cluster
+from .cluster import ADMIN_CLIENT, FAULTY_CLIENT, JOB_CLIENT, TENANT_CLIENT, Cluster
 from .common import HELPERS, Failure
 from .expiry import Expiry
 from .jobs import Jobs
 from .monitor import Monitor
 from .pipeline import Pipeline
-from .plan import EVIL, INIT, Plan
+from .plan import EVIL, INIT, Episode, Plan
 
 
 class Run:
@@ -22,6 +22,7 @@ class Run:
         self.cluster = Cluster(plan, old_release, kernel)
         self.history = History()
         self.monitor = Monitor(self.cluster, [], patience)
+        self._deletion: Optional[tenant.LargeDeletion] = None
         self._slowdown = 8 if kernel else 1     # kernel runs use a VM, which may be emulated
         self._replace_after = ("10s" if kernel else "1200ms") if "replace-after" in plan else "0"
 
@@ -46,16 +47,17 @@ class Run:
                 actions.add_client(monitor, FAULTY_CLIENT, f"keys/client-{FAULTY_CLIENT}.key")
         elif "administrators" in self.plan:
             actions.add_standby(monitor, self._replace_after)
-        monitor.workloads = workloads.create(self.plan, self.history)
+        self._add(*workloads.create(self.plan, self.history))
         if "mvcc" in self.plan:
-            monitor.workloads += self._mvcc_workloads()
-        if INIT in self.plan:
-            monitor.workloads.append(Jobs(self.plan))
+            self._add(*self._mvcc_workloads())
         if "packing" in self.plan:
-            monitor.workloads.append(Pipeline(ADMIN_CLIENT + 5, self.plan))
-        for workload in monitor.workloads:
-            workload.interval *= self._slowdown
-            workload.start()
+            self._add(Pipeline(ADMIN_CLIENT + 5, self.plan))
+        if cluster.upgrades:
+            self._upgrade()
+        if INIT in self.plan:
+            self._add(Jobs(self.plan))
+        if "roles" in self.plan or "large-deletion" in self.plan:
+            self._add_tenant()
         if "full-store" in self.plan:
             monitor.wait("the store to fill", lambda: any(
                 w.refused for w in monitor.workloads if isinstance(w, workloads.Records)))
@@ -67,6 +69,37 @@ class Run:
         monitor.settle()
         if evil:
             evil.byzantine = False
+
+    def _add(self, *added: workloads.Workload) -> None:
+        for workload in added:
+            self.monitor.workloads.append(workload)
+            workload.interval *= self._slowdown
+            workload.start()
+
+    def _upgrade(self) -> None:
+        rng = self.plan.random("upgrade")
+        self.monitor.settle()
+        fault = rng.choice(((), ("kill",), ("loss",)))
+        faults.run(Episode(fault, "upgrade", rng.getrandbits(32)), self.monitor)
+        actions.await_version_3(self.monitor)
+
+    def _add_tenant(self) -> None:
+        actions.await_version_3(self.monitor)
+        actions.add_client(self.monitor, TENANT_CLIENT, f"keys/client-{TENANT_CLIENT}.key")
+        client = tenant.connect()
+        if "roles" in self.plan:
+            actions.change(self.monitor,
+                           lambda _: [*tenant.RULES, "assign", str(TENANT_CLIENT), "tenant"])
+            self._add(tenant.Tenant(client, self.plan))
+        if "large-deletion" in self.plan:
+            self._deletion = tenant.LargeDeletion(client, self.plan)
+            self._add(self._deletion)
+
+    def _prepare(self, episode: Episode) -> None:
+        if self._deletion and episode is self.plan.random("deletion").choice(self.plan.episodes):
+            filling = self._deletion.filling
+            filling.set()
+            self.monitor.wait("the keys of a large deletion", lambda: not filling.is_set())
 
     def _mvcc_workloads(self) -> list[workloads.Workload]:
         watcher = coordination.start_watcher()
@@ -98,9 +131,12 @@ class Run:
         exercised = set(self.plan.features)
         if not self.cluster.mixed:
             exercised.discard("old-release")
+        if not self.cluster.upgrades:
+            exercised.discard("upgrade")
         try:
             self.start()
             for episode in self.plan.episodes:
+                self._prepare(episode)
                 exercised |= faults.run(episode, self.monitor)
             self.finish()
         except Failure as failure:
