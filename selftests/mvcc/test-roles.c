@@ -201,10 +201,11 @@ static void watches(bool order_reads)
 	   "an open-ended watch is refused (GHSA-xg4h-6gfc-h4m8)");
 	set_rules(ONLY_A "allow app read z/\n");
 	write_everywhere();
+	ok(r.err == DENIED && r.events == 2, "a lost permission ends a watch between two others");
 	pbft_mvcc_watch_pause(paused.w, false);
 	write_everywhere();
-	ok(r.err == DENIED && r.events == 2 && paused.err == DENIED && !paused.events && a.events == 4 &&
-	   z.events == 4, "a lost permission ends the watches between two others, even a paused one");
+	ok(paused.err == DENIED && !paused.events && a.events == 4 && z.events == 4,
+	   "it ends a paused watch too, and the others miss nothing");
 	for (u32 i = 0; i < 200; i++)
 		operator_puts(i == 100 ? "z/1" : "m/1");
 	direct_run(2 * NSEC_PER_SEC);

@@ -74,8 +74,7 @@ void mvcc_offer_write(struct mvcc *m, struct pbft_slice key, const struct mvcc_v
 	struct pbft_kv_writer w;
 	u32 op_len;
 
-	if (!key.len || mvcc_is_long(key) || !mvcc_may_key(m, PBFT_ACCESS_READ, key) ||
-	    !pbft_offer_stamped_write_begin(m->op, &w))
+	if (!key.len || mvcc_is_long(key) || !pbft_offer_stamped_write_begin(m->op, &w))
 		return;
 	put_range(&w, key);
 	op_len = w.len;
