@@ -206,6 +206,52 @@ for archive in "$USER_TEST"/selftests/released/bundle-*.tar.xz; do
 	rm -r "$top/bundle"
 done
 
+operator() { "$bin/pbft-kv" -c "$client_conf" -k cluster/client.key -t 120 "$@"; }
+tenant() { "$bin/pbft-kv" -c "$client_conf" -k tenant/client.key -t 120 "$@"; }
+
+# check_roles NAME: start the machines m0 to m3, and look for all that make-roles.sh has stored
+check_roles()
+{
+	for i in 0 1 2 3; do
+		"$bin/pbftd" --userspace -c m$i/r.conf -k m$i/r.key --db m$i/r/db --journal m$i/r/journal \
+			--journal-size 16M --service mvcc --retain 1h >log.$i 2>&1 &
+		pids="$pids $!"
+	done
+	operator --json range '' --prefix >range.now
+	check "$1: the long keys exist, and the deleted ones do not" cmp range.expected range.now
+	check_is "$1: the large deletion is finished" "$(tenant watch own/many/ --prefix --count 1400 \
+		--rev "$(cat deleted-at)" | sort -u | grep -c "^$(cat deleted-at).delete")" 1400
+	check "$1: the history stays compacted" exits 1 compacted operator get --rev 2 secret
+	check_is "$1: the role may read" "$(tenant get shared/a)" 2
+	check "$1: the role may not write there" exits 3 'permission denied' tenant put shared/a 3
+	check_is "$1: the role has only its own lease" "$(tenant lease list)" "$(cat lease.tenant)"
+	tenant lease revoke "$(cat lease.tenant)" && tenant list own/leased/ >keys && [ ! -s keys ]
+	ok $? "$1: the lease's long key ends with it"
+	stop_all
+}
+
+for archive in "$USER_TEST"/selftests/released/roles-*.tar.xz; do
+	version=$(basename "$archive" .tar.xz)
+	if ss -Hlntu | grep -q ':2770[0-3] '; then
+		skip "$version" "its ports are in its state, and in use here"
+		continue
+	fi
+	{ mkdir "$top/$version" && cd "$top/$version" && tar -xSJf "$archive"; } ||
+		bail "$archive cannot be unpacked"
+	"$bin/pbftd" --dump-records --check --json --db m0/r/db >records 2>err
+	check_is "$version: a dump omits the keys of the unfinished deletion" "$(wc -l <records)" \
+		"$(wc -l <range.expected)"
+	client_conf=cluster/cluster.conf
+	check_roles "$version"
+	rm -r m0 m1 m2 m3
+	for i in 0 1 2 3; do
+		"$bin/pbftctl" join "rescued/127.0.0.1_2770$i.bundle" --userspace --dir m$i \
+			--restore backup >out || bail "$version: the snapshot cannot be restored"
+	done
+	client_conf=rescued/cluster.conf
+	check_roles "$version, restored"
+done
+
 listens() { grep -q listening gateway.log; }
 
 for archive in "$USER_TEST"/selftests/released/redis-*.tar.xz; do
