@@ -211,6 +211,7 @@ static void large_leases(void)
 		fill('a' + id - 1, id < 3 ? MANY : 1, 7, id);
 	}
 	PUT("a005000", "detached");
+	PUT("z", "", .lease = 1);
 	ok(keys_of(2) == MANY, "a lease holds more than 16384 keys");
 	before = direct_revision();
 	for (u32 i = 0; i < 100 && !direct_records(MVCC_DELETION); i++)
@@ -221,7 +222,7 @@ static void large_leases(void)
 	ok(direct_execute(RAW, grant, sizeof(grant)).p[1] == MVCC_BUSY, "its id is not free yet");
 	direct_watch(&w, TEXT("c"), TEXT("d"), before + 1);
 	direct_run(NSEC_PER_SEC);
-	ok(w.events == 1, "a watch outside the common prefix of its keys does not wait");
+	ok(w.events == 1, "a watch between its keys does not wait");
 	pbft_mvcc_watch_close(w.w);
 	direct_watch(&w, TEXT("a"), TEXT("c"), before + 1);
 	finish_deletion();

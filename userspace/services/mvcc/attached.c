@@ -74,41 +74,26 @@ int mvcc_attached_take(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *b
 	return ret ? min(ret, 0) : mvcc_damaged(m);
 }
 
-/* Shorten *@prefix to what it shares with the key in the record @k, or set it if it has no data. */
-static void share(struct pbft_slice *prefix, u8 *buf, const MDB_val *k)
+/* Both kinds of record are in key order as far as BEGINNING, so only that much is compared. */
+int mvcc_attached_in(struct mvcc *m, u64 lease, const struct mvcc_range *range)
 {
-	const size_t len = min_t(size_t, k->mv_size - PREFIX, BEGINNING);
-	const u8 *key = (u8 *)k->mv_data + PREFIX;
-	size_t same = 0;
-
-	if (!prefix->data)
-		*prefix = (struct pbft_slice){ memcpy(buf, key, len), len };
-	while (same < min(prefix->len, len) && buf[same] == key[same])
-		same++;
-	prefix->len = same;
-}
-
-/* Both kinds of record are in order as far as BEGINNING, so the first and last of each suffice. */
-int mvcc_attached_span(struct mvcc *m, u64 lease, struct mvcc_lease_span *s)
-{
-	struct pbft_slice prefix = { 0 };
+	struct pbft_slice name;
 	struct mvcc_key k;
 	MDB_val key, value;
 
 	for (u8 type = MVCC_ATTACHED; type <= MVCC_ATTACHED_LONG; type++) {
-		int err = mvcc_first(m, mvcc_lease_key(&k, type, lease), PREFIX, &key, &value);
+		int err;
 
+		mvcc_count_work(m, MVCC_SEEK);
+		mvcc_key_bytes(mvcc_lease_key(&k, type, lease), mvcc_truncate(range->key, BEGINNING));
+		err = mvcc_first(m, &k, PREFIX, &key, &value);
 		if (err == -ENOENT)
 			continue;
 		if (err)
 			return err;
-		share(&prefix, s->prefix, &key);
-		mvcc_lease_key(&k, type + (lease == U64_MAX), lease + 1);
-		err = pbft_op_key_before(m->op, k.b, lease == U64_MAX ? 1 : k.len, &key);
-		if (err || key.mv_size < PREFIX)
-			return err ?: mvcc_damaged(m);
-		share(&prefix, s->prefix, &key);
+		name = (struct pbft_slice){ (u8 *)key.mv_data + PREFIX, key.mv_size - PREFIX };
+		if (!mvcc_is_past(range, mvcc_truncate(name, BEGINNING)))
+			return 1;
 	}
-	pbft_mvcc_prefix(prefix, &s->range.key, &s->range.end, s->end);
 	return 0;
 }

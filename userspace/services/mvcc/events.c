@@ -16,7 +16,7 @@
  * events are left out. So that no watch misses events unawares, such a poll must name the digest of
  * the permissions under which the client has checked its watches (status.c).
  */
-#include "mvcc.h"
+#include "lease.h"
 
 /*
  * If a watcher is at least this many revisions behind, first check whether any key in its range has
@@ -235,13 +235,17 @@ static void wait_for_range(struct mvcc *m, const struct mvcc_range *range)
 	pbft_op_wait(m->op, low.b, low.len, high.b, high.len);
 }
 
-/* Must the reply end before a large deletion, because that may yet write events in its range? */
-static bool awaits_deletion(const struct mvcc *m, const struct poll *p)
+/* Set p->last. The reply ends before a large deletion that may yet write events in its range. */
+static int find_last(struct mvcc *m, struct poll *p)
 {
-	for (u32 i = 0; m->deletion.start.rev >= p->from.rev && i < p->parts; i++)
-		if (overlaps(&p->part[i], &m->deletion.range))
-			return true;
-	return false;
+	const struct mvcc_deletion *d = &m->deletion;
+	int waits = 0;
+
+	for (u32 i = 0; !waits && d->start.rev >= p->from.rev && i < p->parts; i++)
+		waits = d->lease ? mvcc_attached_in(m, d->lease, &p->part[i]) :
+			overlaps(&p->part[i], &d->range);
+	p->last = waits ? d->start.rev - 1 : m->revision;
+	return min(waits, 0);
 }
 
 static void wait_for_events(struct mvcc *m, const struct poll *p)
@@ -301,12 +305,11 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 		pbft_op_wait_for_batch(op);
 		return MVCC_ORDER;
 	}
-	ret = check_start(m, &p, &resume);
+	ret = check_start(m, &p, &resume) ?: find_last(m, &p);
 	if (ret > 0)
 		mvcc_put(m->out, resume, 8);
 	if (ret)
 		return ret;
-	p.last = awaits_deletion(m, &p) ? m->deletion.start.rev - 1 : m->revision;
 	m->out->len += 13;
 	ret = fill_page(m, &p);
 	mvcc_patch(m->out, start, p.end.rev, 8);

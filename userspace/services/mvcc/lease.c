@@ -188,11 +188,11 @@ static int delete_keys(struct mvcc *m, u64 id, u64 count)
 static int defer_keys(struct mvcc *m, u64 id, u64 count)
 {
 	struct pbft_slice from = { "", 0 }, first;
-	struct mvcc_lease_span span;
+	const struct mvcc_range none = { from, from };
 	u8 buf[MVCC_BOUND_MAX];
 
-	return mvcc_attached_span(m, id, &span) ?: mvcc_attached_take(m, id, &from, buf, &first) ?:
-	       mvcc_deletion_begin(m, &span.range, id, count, first);
+	return mvcc_attached_take(m, id, &from, buf, &first) ?:
+	       mvcc_deletion_begin(m, &none, id, count, first);
 }
 
 static bool is_large(const struct mvcc *m, const struct mvcc_lease *l)
@@ -229,16 +229,12 @@ static int end_lease(struct mvcc *m, u64 id, const struct mvcc_lease *l)
  */
 static int check_keys_writable(struct mvcc *m, u64 id)
 {
-	struct mvcc_lease_span span;
 	struct mvcc_attached a;
 	struct pbft_slice key;
 	int more = 0, ret;
 
 	if (!m->op->role)
 		return 0;
-	ret = mvcc_attached_span(m, id, &span);
-	if (ret || mvcc_may(m, PBFT_ACCESS_WRITE, &span.range))
-		return ret;
 	ret = mvcc_attached_start(m, &a, id, (struct pbft_slice){ "", 0 });
 	while (!ret && (more = mvcc_attached_next(m, &a, &key)) > 0)
 		ret = mvcc_may_key(m, PBFT_ACCESS_WRITE, key) ? mvcc_charge_work(m, MVCC_STEP) :

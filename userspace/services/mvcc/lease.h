@@ -51,13 +51,7 @@ int mvcc_attached_next(struct mvcc *m, struct mvcc_attached *a, struct pbft_slic
 /* Get the next key, which must exist, and advance *@from with mvcc_step_past(). */
 int mvcc_attached_take(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *buf,
 		       struct pbft_slice *key);
-
-/* The range of a prefix that all keys of a lease share. */
-struct mvcc_lease_span {
-	struct mvcc_range range;
-	u8 prefix[PBFT_MVCC_KEY_MAX], end[PBFT_MVCC_KEY_MAX + 1];
-};
-
-int mvcc_attached_span(struct mvcc *m, u64 lease, struct mvcc_lease_span *s);
+/* Return 1 if @lease may have a key in @range, 0 if it has none, or -errno. */
+int mvcc_attached_in(struct mvcc *m, u64 lease, const struct mvcc_range *range);
 
 #endif /* PBFT_SERVICES_MVCC_LEASE_H */

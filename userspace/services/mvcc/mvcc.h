@@ -72,7 +72,7 @@ struct mvcc_deletion {
 	struct mvcc_pos start;	/* of its first event; the revision is 0 if there is no deletion */
 	u32 next, end;		/* the indexes in that revision that its remaining events get */
 	u64 batch;
-	u64 lease;		/* if not 0, only the keys of this lease are deleted */
+	u64 lease;		/* if not 0, the keys of this lease take the place of @range */
 	struct mvcc_range range;
 	struct pbft_slice from;	/* where the next tick continues */
 	u8 bytes[3][MVCC_BOUND_MAX];	/* the data of @range and @from */
