@@ -71,7 +71,8 @@ class Operations(random.Random):
             return bytes([1, self.often(0, 1, 2, 64, 65)]) + self.range() + pack(
                 "<qI", self.often(0, self.past()), self.often(0, 1, 5, 5000))
         if kind < 7:
-            return put(self.key(), self.value(), self.often(0, self.lease()), self.often(0, 4, 8, 20))
+            return put(self.key(), self.value(), self.often(0, self.lease()),
+                       self.often(0, 4, 8, 20))
         if kind < 8:
             return bytes([3, self.often(0, 4)]) + self.range()
         return txn([self.comparison() for _ in range(self.randrange(3))],
@@ -88,7 +89,8 @@ class Operations(random.Random):
             10: lambda: string(self.choice([b"", pack(">q", self.lease()), self.key()])),
             11: lambda: pack("<q", self.past()),
             16: lambda: b"".join(self.request() for _ in range(self.often(1, 2, 5))),
-            17: lambda: pack("<BI", self.randrange(5), self.often(0, PIECE)) + string(self.request()),
+            17: lambda: pack("<BI", self.randrange(5), self.often(0, PIECE)) + string(
+                self.request()),
             18: lambda: pack("<BI", self.randrange(5), self.often(21, 0, PIECE)),
             19: lambda: self.position() + pack(
                 "<BI", self.often(0, 1, 2, 64), self.often(0, 3)) + self.range(),

@@ -55,7 +55,8 @@ class Pair:
             at = next(i for i in range(len(old) + 1) if old[i:i + 1] != new[i:i + 1])
             sys.exit(f"batch {self.ops.batch}: the releases differ at byte {at}, "
                      f"for these {len(op)} bytes: {op[:200]!r}\n"
-                     f"old, of {len(old)}: {old[at:at + 40]!r}\nnew, of {len(new)}: {new[at:at + 40]!r}")
+                     f"old, of {len(old)}: {old[at:at + 40]!r}\n"
+                     f"new, of {len(new)}: {new[at:at + 40]!r}")
         if op[0] == 8 and new.startswith(b"\0\x08\0"):
             self.succeeded.add(op[1])
         return new
@@ -108,8 +109,8 @@ class Pair:
         elif kind == 8:
             self.votes(b"cp", ops.past())
         elif kind == 9:
-            self.change(ops.choice(["allow r write k", "allow r read * assign 101 r", "disallow r k",
-                                    "assign 101 all", "assign 100 r"]))
+            self.change(ops.choice(["allow r write k", "allow r read * assign 101 r",
+                                    "disallow r k", "assign 101 all", "assign 100 r"]))
             self.call(b"\0pbftop\1\5" + bytes(36))
         elif kind == 10:
             self.execute([(101, op) for op in ops.upload()])
