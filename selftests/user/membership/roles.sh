@@ -9,10 +9,10 @@
 export PBFT_CLUSTER=cluster/cluster.conf PBFT_KEY=cluster/client.key
 pg() { pbft-kv -c "${pg_conf:-pg/cluster.conf}" -k pg/client.key -t 120 "$@"; }
 denied() { exits 3 "the role pg has no $1 permission" pg "$2" "$3" ${4+"$4"}; }
-roles() { pbftctl members "$@" | sed -n '/^role/,$p' | tr -s ' \n' ' '; }
+roles() { pbftctl members | sed -n '/^role/,$p' | tr -s ' \n' ' '; }
 bad_step() { pattern=$1 && shift && exits 1 "$pattern" pbftctl change "$@"; }
 
-join_all
+join_all --service mvcc
 check "a new cluster's voters keep an hour of history" grep -q -e '--retain 1h' command.0
 check "rules are signed like other changes" agree allow pg write /pg/ allow pg read '/a #é'
 check "invite registers a client with a role" ctl invite db1 --client --role pg
