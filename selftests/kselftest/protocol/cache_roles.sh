@@ -12,9 +12,11 @@ is_cached()
 	"$@" >/dev/null && [ "$(counter 1 reads_cached)" -gt "$had" ]
 }
 
-# The other replicas could outvote a cache that has answered, so look at its counter too.
+# The other replicas could outvote a cache that has answered, so look at its counter too. A
+# retransmission may find the refusal itself in the cache, until the next write, so callers retry.
 is_refused()
 {
+	kv put other 1 || return
 	had=$(counter 1 reads_cached)
 	app "$@" 2>&1 | grep 'the role app has no read' && [ "$(counter 1 reads_cached)" -eq "$had" ]
 }
@@ -34,7 +36,7 @@ check "a client gets a role" submit_change allow app write a assign 101 app
 for read in get range; do
 	check "the cache answers an unrestricted $read" wait_until is_cached kv $read secret
 	check "it answers the role's $read" wait_until is_cached app $read a
-	check "it does not give the role the other result" is_refused $read secret
+	check "it does not give the role the other result" wait_until is_refused $read secret
 done
 check "the permission is withdrawn" submit_change disallow app a
 wait_until agree head 0 1 2 3 || bail "a replica lags"

@@ -30,6 +30,7 @@ check "the client writes its own keys" pg put /pg/k v
 check_is "and reads what it may" "$(pg get '/a #é1')" shared
 check "it cannot write that" denied write put '/a #é1' x
 check "nor read another key" denied read get /a
+check "nor get its range" denied read range /a
 check "nor list one" denied read list /
 check "a refused write is not confirmed as logged" exits 3 'no write perm' pg put --logged /a x
 check_is "the refusals have changed nothing" "$(app get /a)" secret
