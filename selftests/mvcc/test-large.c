@@ -172,6 +172,8 @@ static void large_ranges(void)
 	direct_run(NSEC_PER_SEC);
 	ok(w.events == 100, "a watch of other keys does not wait");
 	pbft_mvcc_watch_close(w.w);
+	/* For 2^15 events, this is what the 256 MiB of pbft-etcd are for 2^20. */
+	pbft_mvcc_set_memory_limit(direct.m, 8 << 20);
 	direct_watch(&w, TEXT("a"), TEXT("b"), before + 1);
 	pbft_mvcc_watch_sync(w.w, direct_revision());
 	reads = direct.reads;
@@ -183,6 +185,8 @@ static void large_ranges(void)
 	finish_deletion();
 	ok(w.events == MANY && w.updates == 1, "it then gets all events in one update");
 	ok(direct.largest_batch < MANY * MVCC_DELETE / 8, "no batch has done much of the work");
+	pbft_mvcc_watch_close(w.w);
+	pbft_mvcc_set_memory_limit(direct.m, SIZE_MAX);
 	direct_watch(&w, TEXT("b"), TEXT("d"), 0);
 	direct.ticking = false;
 	direct_run(NSEC_PER_SEC);

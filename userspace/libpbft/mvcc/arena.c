@@ -61,6 +61,24 @@ struct pbft_slice mvcc_copy(struct mvcc_arena *a, struct pbft_slice s)
 	return (struct pbft_slice){ memcpy(copy, s.data, s.len), s.len };
 }
 
+/* Double the block *@link, which holds a single array. Return that array, or NULL. */
+static void *double_block(struct mvcc_arena *a, struct mvcc_block **link)
+{
+	const size_t size = (*link)->size;
+	const bool fits = size <= a->limit - a->total;
+	struct mvcc_block *b = fits ? realloc(*link, sizeof(*b) + 2 * size) : NULL;
+
+	if (!b) {
+		a->err = fits ? -ENOMEM : -EFBIG;
+		return NULL;
+	}
+	a->total += size;
+	b->size += size;
+	b->used += size;
+	*link = b;
+	return b->bytes;
+}
+
 /*
  * Make room in @array for one more element after its @count elements. The capacity is always @count
  * rounded up to a power of two, so it need not be stored.
@@ -71,6 +89,10 @@ void *mvcc_grow(struct mvcc_arena *a, void *array, size_t count, size_t size)
 
 	if (count & (count - 1))
 		return array;
+	/* A large array grows in its own block, because its old copies would take as much again. */
+	for (struct mvcc_block **b = &a->blocks; count * size > BLOCK_MAX && *b; b = &(*b)->next)
+		if ((*b)->bytes == array)
+			return double_block(a, b);
 	larger = mvcc_alloc(a, (count ? 2 * count : 1) * size);
 	return larger && count ? memcpy(larger, array, count * size) : larger;
 }
