@@ -39,7 +39,7 @@ LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "pytho
 # `check.py quick` omits these tests because they use much processor time.
 EXPENSIVE = ("unit-journal-io", "user-released-cluster", "user-rolling-upgrade",
              "user-cluster-version", "user-members-cuts", "user-members-epochs",
-             "user-members-slow", "sim-drag")
+             "user-members-slow", "user-same-results", "user-released-clients", "sim-drag")
 # These kselftests take two thirds of the total time, so they form the step kselftest-long.
 LONG_KSELFTESTS = ("fail_sites", "blackout", "doctor", "journal_crash", "members", "sizes",
                    "journal_fault", "recover_schedule", "journal_device", "journal_rot", "journal",

@@ -3,14 +3,15 @@
  * Bounds the memory for responses. A request does not show how large its response will be, so each
  * executes at once. Only a response that turns out large needs a place in its size class, and waits
  * if there is none. It keeps its connection's place until the client has read it. It keeps the
- * gateway's only while it is read from the cluster, so a slow client delays no other, unless the
- * unread lists approach the limit of the buffers.
+ * gateway's only while it is read from the cluster, or waits for a place in a larger class. So a slow
+ * client holds few of those. All lists wait if the unread ones approach the limit of the buffers.
  */
 #include <errno.h>
 
 #include "gateway.h"
 
-#define ONE_REPLY	PBFT_OP_MAX	/* what counts as small while very many responses are */
+/* Once responses without a place hold UNADMITTED_MAX, one that holds more than this cannot wait. */
+#define ONE_REPLY	PBFT_OP_MAX
 #define SMALL_RESPONSE	(MIB / 4)
 #define MEDIUM_RESPONSE	(4 * MIB)
 #define UNADMITTED_MAX	(256 * MIB)

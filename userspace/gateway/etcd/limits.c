@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Limits the number of connections and the memory of their buffers. To free memory, a single call
- * is ended where that suffices. A connection is closed only if its socket takes no output.
+ * is ended where that suffices. A connection is closed only if its socket takes no output, or if it
+ * uses HTTP/1.1, which cannot end a single call.
  */
 #include <unistd.h>
 
