@@ -67,6 +67,8 @@ struct pbft_store *test_store(const char *name, u32 self)
 		exit(1);
 	}
 	st->apply->execute_vote = pbft_vote_execute;
+	/* Keys must not collide by chance. */
+	st->apply->tag_key = (struct pbft_siphash_key){ 0 };
 	/* opts.dir points into a buffer that test_path() will reuse, so replace it. */
 	st->opts.dir = "test store";
 	return st;

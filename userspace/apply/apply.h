@@ -5,6 +5,7 @@
 
 #include "budget.h"
 #include "results.h"
+#include "shared/siphash.h"
 #include "store/service_ops.h"
 
 struct pbft_ballot;
@@ -18,6 +19,7 @@ struct pbft_apply {
 	 * first needed.
 	 */
 	struct pbft_recent *recent;
+	struct pbft_siphash_key tag_key;	/* see pbft_key_tag() */
 	struct pbft_store_results read_result;	/* buffer for the result of the last read */
 	/*
 	 * Read-only requests that wait for the state to change (long polls). NULL if unsupported.

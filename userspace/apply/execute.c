@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Opens a store for execution, and passes each operation to the service or part that handles it. */
+#include <unistd.h>
+
 #include "access.h"
 #include "deferred.h"
 #include "open_clients.h"
@@ -20,10 +22,11 @@ int pbft_apply_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 		    size_t errlen)
 {
 	struct pbft_apply *a = calloc(1, sizeof(*a));
-	const int rc = a ? pbft_store_open(out, opts, err, errlen) : -ENOMEM;
+	int rc = !a ? -ENOMEM : getentropy(&a->tag_key, sizeof(a->tag_key)) ? -errno : 0;
 
-	if (!a)
-		snprintf(err, errlen, "%s: out of memory", opts->dir);
+	if (rc)
+		snprintf(err, errlen, "%s: %s", opts->dir, a ? "no random numbers" : "out of memory");
+	rc = rc ?: pbft_store_open(out, opts, err, errlen);
 	if (rc) {
 		free(a);
 		return rc;

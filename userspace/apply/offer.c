@@ -113,7 +113,7 @@ void pbft_offer_stamped_read(const struct pbft_op *op, const void *key, u32 klen
 
 	if (!r->offering)
 		return;
-	e.topic[0] = pbft_key_tag(key, klen);
+	e.topic[0] = pbft_key_tag(op->st, key, klen);
 	e.since = r->changed[e.topic[0]];
 	__set_bit(e.topic[0], r->wanted);
 	if (!r->stamp_offered)

@@ -20,16 +20,12 @@
 #define ANY	PBFT_RECENT_ANY
 
 /*
- * Hash a key to its invalidation tag with FNV-1a. A deliberate collision does no harm beyond making
- * clients repeat the affected reads as ordered operations.
+ * Hash a key to its invalidation tag. The hash is keyed, because an answer shows when a key with the
+ * same tag was last written. A client could otherwise track keys that its role may not read.
  */
-u16 pbft_key_tag(const u8 *key, u32 len)
+u16 pbft_key_tag(const struct pbft_store *st, const u8 *key, u32 len)
 {
-	u32 h = 2166136261u, i;
-
-	for (i = 0; i < len; i++)
-		h = (h ^ key[i]) * 16777619u;
-	return (h ^ h >> 16) % ANY;
+	return pbft_siphash64(&st->apply->tag_key, key, len) % ANY;
 }
 
 static void mark_all_written(struct pbft_recent *r, u64 seq)
@@ -85,7 +81,7 @@ void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen)
 		return;
 	mark_written(r, ANY, st->head.seq + 1);
 	r->has_stamp = false;
-	r->last_tag = pbft_key_tag(key, klen);
+	r->last_tag = pbft_key_tag(st, key, klen);
 	r->offer_of[r->last_tag] = 0;
 	mark_written(r, r->last_tag, st->head.seq + 1);
 }
@@ -139,7 +135,7 @@ static u64 mark_read(struct pbft_recent *r, u16 tag)
 
 u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen)
 {
-	return mark_read(st->apply->recent, pbft_key_tag(key, klen));
+	return mark_read(st->apply->recent, pbft_key_tag(st, key, klen));
 }
 
 void pbft_recent_uncached(struct pbft_store *st)

@@ -58,7 +58,7 @@ struct pbft_recent {
 	DECLARE_BITMAP(wanted, PBFT_RECENT_ANY);	/* the tags of stamped reads so far */
 };
 
-u16 pbft_key_tag(const u8 *key, u32 len);
+u16 pbft_key_tag(const struct pbft_store *st, const u8 *key, u32 len);
 
 /* Create st->apply->recent if it does not exist. Return 0 or -ENOMEM. */
 int pbft_recent_start(struct pbft_store *st);

@@ -125,6 +125,20 @@ static void test_colliding_scopes(void)
 	cache = NULL;
 }
 
+/* With a known hash, a role could track a foreign key by reading one of its own that collides. */
+static void test_secret_tags(void)
+{
+	u16 tags[2][8];
+
+	open_with_rules("kv");
+	for (u32 run = 0; run < 2; run++) {
+		rq_reopen();
+		for (u8 key = 0; key < ARRAY_SIZE(*tags); key++)
+			tags[run][key] = pbft_key_tag(rq_store, &key, 1);
+	}
+	ok(memcmp(tags[0], tags[1], sizeof(*tags)), "the invalidation tags of keys are unpredictable");
+}
+
 static void test_changes(void)
 {
 	open_with_rules("kv");
@@ -213,6 +227,7 @@ int main(void)
 	test_cache("kv", get);
 	test_cache("mvcc", range);
 	test_colliding_scopes();
+	test_secret_tags();
 	test_changes();
 	test_reused_id();
 	test_custom_service();

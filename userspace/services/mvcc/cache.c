@@ -68,6 +68,7 @@ static void put_result(struct pbft_kv_writer *w, struct pbft_slice key,
 	mvcc_patch(w, length_at, w->len - length_at - 4, 4);
 }
 
+/* The entry goes to the writer's role, which can only have written a key that it may also read. */
 void mvcc_offer_write(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *v,
 		      const struct pbft_slice *value)
 {
