@@ -245,6 +245,8 @@ static void report(const struct init *in)
 		printf("  %s\n", in_dir(in, name));
 	}
 	printf("The cluster begins when all have joined. Then delete the copies of these bundles.\n");
+	if (in->from && !strcmp(in->service, "mvcc"))
+		printf("It keeps history for an hour, also that of the snapshot: see --retain of pbftd.\n");
 	printf("Give each application's machine its own key: pbftctl invite NAME --client\n");
 	printf("%s has the operator's key, which may read and write everything.\n",
 	       in_dir(in, CLIENTS_BUNDLE));
