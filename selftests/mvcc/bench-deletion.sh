@@ -7,19 +7,36 @@
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"
 
-for kind in ${KINDS:-range lease}; do
-	mkdir -p "$kind/keys" && cd "$kind" || exit
-	ctl init "$(machine 0)" "$(machine 1)" "$(machine 2)" "$(machine 3)" || bail "$(cat err)"
-	cp cluster/cluster.conf . && cp cluster/client.key keys/client-100.key
+KEYS=${KEYS:-1000000}
+
+# Unlike run(), this leaves the size of the journals alone.
+start_machines()
+{
 	for n in 0 1 2 3; do
-		sh -c "exec $(pbftctl join "$(bundle $n)" --userspace --dir m$n)" >log.$n 2>&1 &
+		sh -c "exec $(cat cmd.$n)" >log.$n 2>&1 &
 		echo $! >pid.$n
 		pids="$pids $!"
 	done
-	logs 0 'cluster version is now 3' || bail "the cluster does not start: $(tail -n 1 log.0)"
-	result=$(mvcc-bench "$kind" "${KEYS:-1000000}") || exit
-	view=$(pbftctl show "$(db 0)" --json | sed -n 's/.*"view": *\([0-9]*\).*/\1/p' | head -n 1)
-	echo "$kind: $result, $view view changes"
+	for n in 0 1 2 3; do logs $n 'ready at batch' || bail "$(tail -n 1 log.$n)"; done
+	votes 0 1 2 3
+}
+
+fill()
+{
+	mkdir -p full/keys && cd full || exit
+	ctl init "$(machine 0)" "$(machine 1)" "$(machine 2)" "$(machine 3)" || bail "$(cat err)"
+	cp cluster/cluster.conf . && cp cluster/client.key keys/client-100.key
+	for n in 0 1 2 3; do pbftctl join "$(bundle $n)" --userspace --dir m$n >cmd.$n; done
+	start_machines
+	logs 0 'cluster version is now 3' && mvcc-bench fill "$KEYS" && stop 0 1 2 3 && cd ..
+}
+
+fill || exit
+for kind in range lease; do
+	cp -a full $kind && sync && cd $kind || exit
+	start_machines
+	result=$(mvcc-bench $kind "$KEYS") || exit
+	echo "$kind: $result, $(grep -c 'entered view' log.0) view changes"
 	stop 0 1 2 3
-	cd .. && rm -r "$kind"
+	cd .. && rm -r $kind
 done

@@ -6,7 +6,8 @@
  *	mvcc-bench watchers COUNT	watch keys that nobody writes, as clients 200 and up
  *	mvcc-bench churn KEYS ROUNDS	rewrite all keys in each round, and compact continuously
  *	mvcc-bench largest		print the ms that the most expensive requests take
- *	mvcc-bench range|lease KEYS	delete so many keys beside small requests, as client 100
+ *	mvcc-bench fill KEYS		put so many keys with one lease, as client 100
+ *	mvcc-bench range|lease KEYS	delete them beside small requests
  */
 #include <err.h>
 #include <linux/kernel.h>
@@ -242,6 +243,16 @@ static void largest(void)
 		.type = PBFT_MVCC_PUT, .key = pbft_slice_of("large"), .value = { value, sizeof(value) } });
 }
 
+static void fill_lease(u32 keys)
+{
+	const struct pbft_mvcc_request grant = { PBFT_MVCC_GRANT, .lease = 1, .ttl = 100000 };
+	struct pbft_mvcc *m = open_client(100);
+
+	check(pbft_mvcc_call(m, &grant, 0, NULL));
+	lease = grant.lease;
+	fill(m, "many/", 0, keys);
+}
+
 /*
  * Send one small request after the other, from before the deletion until a watch has its last event.
  * Puts and gets alternate.
@@ -249,23 +260,18 @@ static void largest(void)
 static void deletion(bool by_lease, u32 keys)
 {
 	const struct pbft_mvcc_request get = { PBFT_MVCC_RANGE, .key = pbft_slice_of("small/00000000") };
-	struct pbft_mvcc_request rq = {
-		PBFT_MVCC_GRANT, .key = pbft_slice_of("many/"), .end = pbft_slice_of("many0"),
-		.lease = by_lease, .ttl = 100000,
+	const struct pbft_mvcc_request rq = {
+		by_lease ? PBFT_MVCC_REVOKE : PBFT_MVCC_DELETE, .key = pbft_slice_of("many/"),
+		.end = pbft_slice_of("many0"), .lease = 1,
 	};
 	struct pbft_mvcc *m = open_client(100), *other = open_client(100);
 	u64 start, answered_at = 0, event_at, longest = 0;
-	u32 count = 0;
+	u32 count = 0, slow = 0;
 	char last[32];
 
-	check(by_lease ? pbft_mvcc_call(m, &rq, 0, NULL) : 0);
-	lease = rq.lease;
-	fill(m, "many/", 0, keys);
-	lease = 0;
 	sprintf(last, "many/%08u", keys - 1);
 	watch(m, last, &event_at);
 	sample_puts(other, NULL, NULL);
-	rq.type = by_lease ? PBFT_MVCC_REVOKE : PBFT_MVCC_DELETE;
 	start = now_ns();
 	submit(m, &rq, &answered_at);
 	while (event_at < start || !answered_at) {
@@ -279,9 +285,10 @@ static void deletion(bool by_lease, u32 keys)
 		while (!done_at)
 			run_once();
 		longest = max(longest, done_at - sent_at);
+		slow += done_at - sent_at > NSEC_PER_SEC / 4;
 	}
-	printf("answered in %.0f ms, last event after %.1f s, longest of %u small requests %.0f ms\n",
-	       (answered_at - start) / 1e6, (event_at - start) / 1e9, count, longest / 1e6);
+	printf("answered in %.0f ms, last event after %.1f s, longest of %u small requests %.0f ms, %u above 250 ms\n",
+	       (answered_at - start) / 1e6, (event_at - start) / 1e9, count, longest / 1e6, slow);
 }
 
 int main(int argc, char **argv)
@@ -295,9 +302,11 @@ int main(int argc, char **argv)
 		churn(atoi(argv[2]), atoi(argv[3]));
 	else if (argc == 2 && !strcmp(argv[1], "largest"))
 		largest();
+	else if (argc == 3 && !strcmp(argv[1], "fill"))
+		fill_lease(atoi(argv[2]));
 	else if (argc == 3 && (!strcmp(argv[1], "range") || !strcmp(argv[1], "lease")) && atoi(argv[2]) > 0)
 		deletion(*argv[1] == 'l', atoi(argv[2]));
 	else
-		errx(2, "usage: mvcc-bench latency | watchers COUNT | churn KEYS ROUNDS | largest | range|lease KEYS");
+		errx(2, "usage: mvcc-bench latency | watchers COUNT | churn KEYS ROUNDS | largest | fill|range|lease KEYS");
 	return 0;
 }

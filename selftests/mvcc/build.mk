@@ -5,7 +5,7 @@ mvcc-bench-src = selftests/mvcc/bench.c
 mvcc-bench-lib = $(public)
 
 .PHONY: bench-deletion bench-mvcc
-## bench-deletion: measure small requests beside the deletion of a million keys
+## bench-deletion: measure small requests beside the deletion of a million keys (15 minutes)
 bench-deletion: $(addprefix $(B)/bin/,pbftd pbftctl mvcc-bench)
 	PBFT_BIN=$(B)/bin sh selftests/mvcc/bench-deletion.sh
 

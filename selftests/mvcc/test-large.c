@@ -60,9 +60,9 @@ static u8 raw_delete(struct pbft_slice key, struct pbft_slice end)
 
 static void finish_deletion(void)
 {
+	for (u32 i = 0; i < 10000 && direct_records(MVCC_DELETION); i++)
+		direct_tick(i % 4, 0);
 	direct.ticking = true;
-	for (u32 i = 0; i < 30 && direct_records(MVCC_DELETION); i++)
-		direct_run(NSEC_PER_SEC);
 	direct_run(NSEC_PER_SEC);
 }
 
@@ -111,7 +111,7 @@ static void long_keys(void)
 	finish_deletion();
 	fill('b', 4000, longest.len, 0);
 	ok(!CALL(PBFT_MVCC_DELETE, RANGE("a", "c")) && direct_response->count == 4000,
-	   "long keys are counted without a visit to each part");
+	   "a range of many long keys is deleted");
 	direct_close();
 }
 
@@ -202,6 +202,33 @@ static void large_ranges(void)
 	direct_close();
 }
 
+static void writes_while_counting(void)
+{
+	open_version_3();
+	fill('a', 2 * MANY, 7, 0);
+	direct.ticking = false;
+	direct.largest_batch = 0;
+	ok(raw_delete(TEXT("a"), TEXT("b")) == MVCC_BUSY && raw_delete(TEXT("a"), TEXT("c")) == MVCC_BUSY &&
+	   count_at("a", "b", 0) == 2 * MANY, "a large deletion has no effect while its keys are counted");
+	PUT("a", "before the first");
+	PUT("a000007", "replaced");
+	PUT("a9", "not counted yet");
+	PUT("b", "outside");
+	CALL(PBFT_MVCC_DELETE, RANGE("a016380", "a016390"));
+	raw_delete(TEXT("a"), TEXT("b"));
+	raw_delete(TEXT("a"), TEXT("b"));
+	PUT("a99", "after the count");
+	ok(!CALL(PBFT_MVCC_DELETE, RANGE("a", "b")) && direct_response->count == 2 * MANY + 3 - 10 &&
+	   !count_at("a", "b", 0), "it includes the writes in between");
+	finish_deletion();
+	ok(!count_at("a", "b", 0) && direct.largest_batch < 2 * MANY, "no batch has looked at all keys");
+	fill('c', MANY, 7, 0);
+	raw_delete(TEXT("c"), TEXT("e"));
+	ok(!CALL(PBFT_MVCC_DELETE, RANGE("c", "d")) && direct_response->count == MANY,
+	   "a client that gives up delays another large deletion only briefly");
+	direct_close();
+}
+
 static void large_leases(void)
 {
 	const u8 grant[18] = { MVCC_MAGIC, PBFT_MVCC_GRANT, 1, [10] = 2 };
@@ -257,6 +284,7 @@ int main(void)
 	memset(bytes, 'k', sizeof(bytes));
 	long_keys();
 	large_ranges();
+	writes_while_counting();
 	large_leases();
 	restored_revisions();
 	return done_testing();

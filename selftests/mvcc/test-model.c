@@ -26,16 +26,16 @@ static bool one_in(u32 n)
 
 /* ---- large deletions with few keys ------------------------------------------------------ */
 
-static bool deferring;
+static bool deferring, alone;
 static u32 steps_deferred;
 
 __typeof__(mvcc_is_large_deletion) __wrap_mvcc_is_large_deletion;
 __typeof__(mvcc_tick_has_written) __wrap_mvcc_tick_has_written;
 
-/* A deletion that had to wait would let later requests overtake it, which the model does not know. */
+/* A large deletion lets other requests overtake it, which the model does not know. */
 bool __wrap_mvcc_is_large_deletion(const struct mvcc *m, u64 work)
 {
-	return deferring && work && !mvcc_is_deleting(m);
+	return deferring && alone && work && !mvcc_is_deleting(m);
 }
 
 bool __wrap_mvcc_tick_has_written(u64 work)
@@ -178,6 +178,7 @@ static void run_group(void)
 	struct pbft_mvcc_request rq[GROUP];
 	struct outcome o[GROUP] = { 0 };
 
+	alone = count == 1;
 	n_requests = 0;
 	n_compares = 0;
 	for (u32 i = 0; i < count; i++) {

@@ -231,6 +231,17 @@ int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val 
 	return e->absent ? -ENOENT : 0;
 }
 
+/* An open write transaction may still change the record without the cache. */
+int pbft_wcache_get_rare(struct pbft_store *st, const MDB_val *key, MDB_val *val)
+{
+	int err = pbft_wcache_get(st, PBFT_TABLE_KV, key, val);
+
+	if (err != -EAGAIN)
+		return err;
+	err = pbft_store_get(st, st->txn, st->kv, key->mv_data, key->mv_size, val);
+	return err == -ENOENT && !st->txn && !set(st, PBFT_TABLE_KV, key, NULL) ? -ENOMEM : err;
+}
+
 /* ---- committing --------------------------------------------------------------------- */
 
 /* Append the changed records to @out, or write them to LMDB if @out is NULL. Mark them clean. */

@@ -58,6 +58,11 @@ int pbft_wcache_del(struct pbft_store *st, enum pbft_table table, const void *ke
  */
 int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val *key, MDB_val *val);
 /*
+ * Read a service's record that is often asked for and rarely exists, and cache its absence. Return 0,
+ * -ENOENT or another -errno. No scan may be in progress.
+ */
+int pbft_wcache_get_rare(struct pbft_store *st, const MDB_val *key, MDB_val *val);
+/*
  * Move the cached records into LMDB if the cache is too large, or has so many deleted keys that it
  * slows scans down. Like any write, this invalidates pointers to values.
  */

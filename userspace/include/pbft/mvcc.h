@@ -45,7 +45,7 @@ enum pbft_mvcc_error {
 	PBFT_MVCC_LONG_KEY,
 	PBFT_MVCC_TOO_LARGE,		/* exceeds PBFT_MVCC_VALUE_MAX or PBFT_MVCC_REQUEST_MAX */
 	PBFT_MVCC_TOO_MANY_OPS,		/* exceeds PBFT_MVCC_LIST_MAX, _ENTRIES_MAX or _DEPTH_MAX */
-	/* The request would examine more than a million keys, or has two large deletions. */
+	/* The request would compare more than a million keys, or has two large deletions. */
 	PBFT_MVCC_TOO_MANY_KEYS,
 	/*
 	 * One execution of the transaction could put the same key twice, or both put and delete it.

@@ -17,8 +17,8 @@ bool pbft_prefix_covers(struct pbft_prefix prefix, const void *key, u32 len)
 	return !prefix.len || (len >= prefix.len && !memcmp(key, prefix.data, prefix.len));
 }
 
-static const struct pbft_prefix *covering(const struct pbft_role *role, enum pbft_access access,
-					  const void *key, u32 len)
+const struct pbft_prefix *pbft_role_prefix(const struct pbft_role *role, enum pbft_access access,
+					   const void *key, u32 len)
 {
 	const struct pbft_prefixes *set =
 		access == PBFT_ACCESS_WRITE ? &role->writable : &role->readable;
@@ -32,7 +32,7 @@ static const struct pbft_prefix *covering(const struct pbft_role *role, enum pbf
 bool pbft_role_allows_key(const struct pbft_role *role, enum pbft_access access, const void *key,
 			  u32 len)
 {
-	return !role || covering(role, access, key, len);
+	return !role || pbft_role_prefix(role, access, key, len);
 }
 
 /* Set @end to the first key after all that have the prefix @p. Return its length, or 0 if none. */
@@ -56,7 +56,7 @@ bool pbft_role_allows_range(const struct pbft_role *role, enum pbft_access acces
 	struct pbft_prefix from = { low, llen };
 	u8 end[PBFT_ROLE_PREFIX_MAX];
 
-	while (role && (p = covering(role, access, from.data, from.len))) {
+	while (role && (p = pbft_role_prefix(role, access, from.data, from.len))) {
 		from = (struct pbft_prefix){ end, end_of(p, end) };
 		if (!from.len || (high && pbft_prefix_compare(bound, from) <= 0))
 			return true;

@@ -51,6 +51,9 @@ static inline bool pbft_role_writes(const struct pbft_role *role)
 int pbft_prefix_compare(struct pbft_prefix a, struct pbft_prefix b);
 bool pbft_prefix_covers(struct pbft_prefix prefix, const void *key, u32 len);
 
+/* Return the prefix by which @role, which is not NULL, allows @key, or else NULL. */
+const struct pbft_prefix *pbft_role_prefix(const struct pbft_role *role, enum pbft_access access,
+					   const void *key, u32 len);
 /* If this is true, it is also true for every key that begins with @key. */
 bool pbft_role_allows_key(const struct pbft_role *role, enum pbft_access access, const void *key,
 			  u32 len);

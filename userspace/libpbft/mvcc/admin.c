@@ -77,7 +77,7 @@ static void answered(struct mvcc_task *t, void *arg, int err, struct mvcc_reader
 	const int more = err ? 0 : decode(c, r);
 
 	if (err == MVCC_BUSY)
-		mvcc_call_restart(c);
+		mvcc_call_retry(c);
 	else if (more <= 0 || c->arena.err)
 		mvcc_call_finish(c, err ?: c->arena.err ?: more);
 	else

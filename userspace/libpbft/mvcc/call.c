@@ -7,6 +7,9 @@
 
 #define DIRECT_MAX	(PBFT_OP_MAX - 2)	/* a longer request is uploaded in pieces */
 #define UPLOAD_WINDOW	3			/* maximum number of in-flight pieces per upload */
+/* Counting a million keys takes 62 attempts. Many more mean a wait for another large deletion. */
+#define QUICK_RETRIES	128
+#define RETRY_PAUSE	(50 * NSEC_PER_MSEC)
 
 static void upload(struct mvcc_call *c);
 
@@ -99,7 +102,7 @@ static void executed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader
 
 	release_slot(c);
 	if (err == MVCC_BUSY || err == MVCC_NO_UPLOAD)
-		mvcc_call_restart(c);
+		mvcc_call_retry(c);
 	else if (err == PBFT_MVCC_OTHER_SERVICE && c->encoded.long_keys)
 		restart_truncated(c);
 	else if (err)
@@ -206,6 +209,16 @@ void mvcc_call_restart(struct mvcc_call *c)
 		upload(c);
 	else if (send_directly(c))
 		mvcc_call_finish(c, -ENOMEM);
+}
+
+void mvcc_call_retry(struct mvcc_call *c)
+{
+	if (c->refusals++ < QUICK_RETRIES) {
+		mvcc_call_restart(c);
+		return;
+	}
+	mvcc_task_cancel(&c->task);
+	mvcc_task_set_timer(&c->task, min(c->task.at, now_ns() + RETRY_PAUSE));
 }
 
 bool mvcc_call_may_grow(struct mvcc_call *c, bool complete, void (*resume)(struct mvcc_call *c))

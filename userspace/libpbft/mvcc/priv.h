@@ -211,6 +211,7 @@ struct mvcc_call {
 	/* What replaces @encoded if the cluster has no long keys yet. Empty if the request puts one. */
 	struct mvcc_encoding truncated;
 	u32 key_max;			/* the longest key that we assume the cluster to have */
+	u32 refusals;			/* how often the request has been answered BUSY */
 	u64 expires;			/* when the call times out; 0: never */
 	pbft_mvcc_done_fn done;
 	void *arg;
@@ -236,8 +237,10 @@ static inline struct mvcc_call *to_call(struct mvcc_task *t)
 	return container_of(t, struct mvcc_call, task);
 }
 
-/* Send the request again from its start. This and the next four functions may free @c. */
+/* Send the request again from its start. This and the next five functions may free @c. */
 void mvcc_call_restart(struct mvcc_call *c);
+/* Restart a request that was answered BUSY. */
+void mvcc_call_retry(struct mvcc_call *c);
 void mvcc_call_finish(struct mvcc_call *c, int err);
 /* The request has executed, so a write must not report an error that promises no change. */
 void mvcc_call_fail_result(struct mvcc_call *c, int err);

@@ -74,18 +74,41 @@ int mvcc_attached_take(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *b
 	return ret ? min(ret, 0) : mvcc_damaged(m);
 }
 
-/* Both kinds of record are in key order as far as BEGINNING, so only that much is compared. */
-int mvcc_attached_in(struct mvcc *m, u64 lease, const struct mvcc_range *range)
+int mvcc_attached_skip(struct mvcc *m, struct mvcc_attached *a, struct pbft_slice prefix)
 {
+	struct mvcc_key *k = &a->from;
+	int err;
+
+	if (prefix.len > BEGINNING)
+		return 0;
+	pbft_pairs_end(&a->pairs);
+	k->len = sizeof(k->b);
+	memset(mempcpy(k->b + PREFIX, prefix.data, prefix.len), 0xff, k->len - PREFIX - prefix.len);
+	err = mvcc_scan(m, &a->pairs, k, PREFIX);
+	a->pairs.inclusive = false;
+	return err;
+}
+
+/*
+ * Both kinds of record are in key order as far as BEGINNING, so only that much is compared. The scans
+ * avoid the records that the ticks have just deleted, over which they would have to step.
+ */
+int mvcc_attached_remain(struct mvcc *m, const struct mvcc_range *range)
+{
+	const struct pbft_slice from = m->deletion.from;
+	const u64 lease = m->deletion.lease;
+	struct mvcc_key k, done;
 	struct pbft_slice name;
-	struct mvcc_key k;
 	MDB_val key, value;
 
-	for (u8 type = MVCC_ATTACHED; type <= MVCC_ATTACHED_LONG; type++) {
+	record_key(&done, lease, mvcc_truncate(from, from.len - !!from.len));
+	for (u8 type = done.b[0]; type <= MVCC_ATTACHED_LONG; type++) {
 		int err;
 
 		mvcc_count_work(m, MVCC_SEEK);
 		mvcc_key_bytes(mvcc_lease_key(&k, type, lease), mvcc_truncate(range->key, BEGINNING));
+		if (pbft_key_cmp(k.b, k.len, done.b, done.len) < 0)
+			k = done;
 		err = mvcc_first(m, &k, PREFIX, &key, &value);
 		if (err == -ENOENT)
 			continue;

@@ -66,7 +66,8 @@ int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick)
 		err = op->st->apply->batch_ticked ? 0 : mvcc_deletion_continue(&m);
 		op->st->apply->batch_ticked = true;
 		err = err ?: mvcc_expire_leases(&m) ?: mvcc_expire_uploads(&m) ?:
-		      mvcc_compact_last_deletion(&m) ?: mvcc_purge(&m, PURGE_EVENTS);
+		      mvcc_census_expire(&m) ?: mvcc_compact_last_deletion(&m) ?:
+		      mvcc_purge(&m, PURGE_EVENTS);
 	}
 	return err ?: mvcc_end(&m);
 }
@@ -88,5 +89,7 @@ int mvcc_needs_ticks(struct pbft_store *st)
 		return 1;
 	if (err == -ENOENT)
 		err = mvcc_first(&m, mvcc_key(&k, MVCC_UPLOAD), 1, &key, &value);
+	if (err == -ENOENT)
+		err = mvcc_load(&m, mvcc_key(&k, MVCC_CENSUS), &value);
 	return err == -ENOENT ? 0 : err ?: 1;
 }

@@ -242,7 +242,7 @@ static int find_last(struct mvcc *m, struct poll *p)
 	int waits = 0;
 
 	for (u32 i = 0; !waits && d->start.rev >= p->from.rev && i < p->parts; i++)
-		waits = d->lease ? mvcc_attached_in(m, d->lease, &p->part[i]) :
+		waits = d->lease ? mvcc_attached_remain(m, &p->part[i]) :
 			overlaps(&p->part[i], &d->range);
 	p->last = waits ? d->start.rev - 1 : m->revision;
 	return min(waits, 0);

@@ -17,7 +17,7 @@ _Static_assert(PBFT_MVCC_KEY_MAX + (MVCC_LEVELS - 1) * PART >= MVCC_BOUND_MAX, "
 
 struct link {
 	u64 rev, index;		/* the position of the event that created the node, as its name */
-	u64 heads, existing;	/* the keys below this link, and those that are not deleted */
+	u64 heads;		/* the keys below this link */
 };
 
 #define LINK_NUMBERS	(sizeof(struct link) / sizeof(u64))
@@ -75,7 +75,7 @@ int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v)
 }
 
 /*
- * Add the counts of @change to the links of @key, and set @k to the key of its head. A new link
+ * Add the count of @change to the links of @key, and set @k to the key of its head. A new link
  * becomes a copy of @change, and a link without heads is removed.
  */
 static int update_links(struct mvcc *m, struct pbft_slice key, const struct link *change,
@@ -90,7 +90,6 @@ static int update_links(struct mvcc *m, struct pbft_slice key, const struct link
 		if (err && err != -ENOENT)
 			return err;
 		l.heads += change->heads;
-		l.existing += change->existing;
 		if (err)
 			l = *change;
 		err = l.heads ? mvcc_store_numbers(m, k, (u64 *)&l, LINK_NUMBERS) : mvcc_erase(m, k);
@@ -104,9 +103,7 @@ static int update_links(struct mvcc *m, struct pbft_slice key, const struct link
 int mvcc_store_head(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
 		    const struct mvcc_version *v, struct pbft_slice record)
 {
-	const struct link change = {
-		v->pos.rev, v->pos.index, !old->depth, !!v->version - !!old->version,
-	};
+	const struct link change = { v->pos.rev, v->pos.index, !old->depth };
 	struct mvcc_key k;
 
 	return update_links(m, key, &change, &k) ?: mvcc_store(m, &k, record.data, record.len);
@@ -153,7 +150,6 @@ int mvcc_walk_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range
 {
 	w->range = *range;
 	w->ended = false;
-	w->passes = MVCC_PASS_NONE;
 	w->work = 0;
 	w->level = 0;
 	w->node[0] = (struct mvcc_pos){ 0 };
@@ -172,24 +168,14 @@ static int ascend(struct mvcc *m, struct mvcc_walk *w)
 	return err;
 }
 
-static bool extends(struct pbft_slice key, struct pbft_slice prefix)
-{
-	return key.len > prefix.len && !memcmp(key.data, prefix.data, prefix.len);
-}
-
-/* Enter the node below the link @value, and return 0. Return 1 if it is passed over, or -errno. */
+/* Enter the node below the link @value. */
 static int descend(struct mvcc *m, struct mvcc_walk *w, const MDB_val *value)
 {
 	const struct pbft_slice prefix = { w->key, part_start(w->level + 1) };
-	const bool starts_below = extends(w->range.key, prefix);
+	const bool starts_below = !mvcc_cmp(mvcc_truncate(w->range.key, prefix.len), prefix);
 	struct link l;
 
 	mvcc_decode_numbers(value, (u64 *)&l, LINK_NUMBERS);
-	if (w->passes >= (l.existing ? MVCC_PASS_ANY : MVCC_PASS_DELETED) && !starts_below &&
-	    !extends(w->range.end, prefix)) {
-		w->passed = l.existing;
-		return 1;
-	}
 	w->node[++w->level] = node_of(&l);
 	return seek(m, w, starts_below ? w->range.key : prefix);
 }
@@ -216,7 +202,6 @@ int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 	int ret = 0;
 
 	w->work = MVCC_STEP;
-	w->passed = 0;
 	if (w->ended)
 		return 0;
 	if (!w->range.end.len) {
@@ -238,7 +223,6 @@ int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 			return mvcc_decode_head(m, &value, v) ?: 1;
 		ret = descend(m, w, &value);
 	}
-	*v = (struct mvcc_version){ 0 };
 	return ret;
 }
 

@@ -247,7 +247,9 @@ static int store_version(struct mvcc *m, struct pbft_slice key, const struct mvc
 	if (err)
 		return err;
 	mvcc_offer_write(m, key, v, value);
-	return mvcc_lease_move(m, key, old->lease, v->lease);
+	if (m->v3 && !old->version != !v->version)
+		err = mvcc_census_note(m, key, v->version);
+	return err ?: mvcc_lease_move(m, key, old->lease, v->lease);
 }
 
 int mvcc_append(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,

@@ -9,36 +9,29 @@
 #include "apply/recent.h"
 #include "lease.h"
 
-static struct pbft_slice keep(u8 *buf, struct pbft_slice s)
-{
-	return (struct pbft_slice){ memcpy(buf, s.data, s.len), s.len };
-}
-
 static void set_bounds(struct mvcc_deletion *d, const struct mvcc_range *range,
 		       struct pbft_slice from)
 {
-	d->range = (struct mvcc_range){ keep(d->bytes[0], range->key), keep(d->bytes[1], range->end) };
-	d->from = keep(d->bytes[2], from);
+	d->range.key = mvcc_keep(d->bytes[0], range->key);
+	d->range.end = mvcc_keep(d->bytes[1], range->end);
+	d->from = mvcc_keep(d->bytes[2], from);
 }
 
 /*
- * Bypass mvcc_load(), so that cached reads do not depend on this record. Its creation invalidates
- * them all, and its later changes affect no current key.
+ * Cached reads need not depend on this record. Its creation invalidates them all, and its
+ * later changes affect no current key.
  */
 int mvcc_deletion_load(struct mvcc *m)
 {
 	struct mvcc_deletion *d = &m->deletion;
-	struct pbft_store *st = m->op->st;
 	struct mvcc_range range;
 	struct pbft_slice from;
 	struct mvcc_reader r;
-	MDB_val v;
-	const int err = pbft_store_get(st, st->txn, st->kv, &(u8){ MVCC_DELETION }, 1, &v);
+	const int err = mvcc_load_rare(m, MVCC_DELETION, &r);
 
 	d->start.rev = 0;
 	if (err)
 		return err == -ENOENT ? 0 : err;
-	r = (struct mvcc_reader){ v.mv_data, v.mv_size, false };
 	d->start = mvcc_get_pos(&r);
 	d->next = mvcc_get(&r, 4);
 	d->end = mvcc_get(&r, 4);
@@ -60,10 +53,9 @@ static int save(struct mvcc *m)
 	struct pbft_kv_writer w = { record, sizeof(record), 0 };
 	struct mvcc_key k;
 
-	mvcc_key(&k, MVCC_DELETION);
 	if (d->next == d->end) {
 		d->start.rev = 0;
-		return mvcc_erase(m, &k);
+		return mvcc_erase(m, mvcc_key(&k, MVCC_DELETION));
 	}
 	mvcc_put_pos(&w, d->start);
 	mvcc_put(&w, d->next, 4);
@@ -72,7 +64,7 @@ static int save(struct mvcc *m)
 	mvcc_put(&w, d->lease, 8);
 	mvcc_put_range(&w, d->range.key, d->range.end);
 	mvcc_put_string(&w, d->from);
-	return mvcc_store(m, &k, record, w.len);
+	return mvcc_store_rare(m, MVCC_DELETION, &w);
 }
 
 int mvcc_head_to_write(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v)

@@ -195,15 +195,31 @@ static int defer_keys(struct mvcc *m, u64 id, u64 count)
 	       mvcc_deletion_begin(m, &none, id, count, first);
 }
 
+/* The deletion of each key may rewrite the records of another large deletion. */
+static int weigh_keys(struct mvcc *m)
+{
+	struct mvcc_reader r;
+
+	m->key_weight = MVCC_DELETE;
+	for (u8 type = MVCC_CENSUS; type <= MVCC_DELETION; type++) {
+		const int err = mvcc_load_rare(m, type, &r);
+
+		if (err && err != -ENOENT)
+			return err;
+		m->key_weight += err ? 0 : r.left / MVCC_RARE_BYTES;
+	}
+	return 0;
+}
+
 static bool is_large(const struct mvcc *m, const struct mvcc_lease *l)
 {
-	return mvcc_is_large_deletion(m, l->keys * MVCC_DELETE + l->key_work);
+	return mvcc_is_large_deletion(m, l->keys * m->key_weight + l->key_work);
 }
 
 /* Return the work that end_lease() does for the keys of @l. */
 static u32 work_to_end(const struct mvcc *m, const struct mvcc_lease *l)
 {
-	return is_large(m, l) ? MVCC_DELETE : l->keys * MVCC_DELETE + l->key_work;
+	return is_large(m, l) ? MVCC_DELETE : l->keys * m->key_weight + l->key_work;
 }
 
 /*
@@ -236,9 +252,14 @@ static int check_keys_writable(struct mvcc *m, u64 id)
 	if (!m->op->role)
 		return 0;
 	ret = mvcc_attached_start(m, &a, id, (struct pbft_slice){ "", 0 });
-	while (!ret && (more = mvcc_attached_next(m, &a, &key)) > 0)
-		ret = mvcc_may_key(m, PBFT_ACCESS_WRITE, key) ? mvcc_charge_work(m, MVCC_STEP) :
-		      mvcc_deny(m, PBFT_ACCESS_WRITE, "a key of the lease", NULL);
+	while (!ret && (more = mvcc_attached_next(m, &a, &key)) > 0) {
+		const struct pbft_prefix *p = pbft_role_prefix(m->op->role, PBFT_ACCESS_WRITE, key.data,
+							       key.len);
+
+		ret = !p ? mvcc_deny(m, PBFT_ACCESS_WRITE, "a key of the lease", NULL) :
+		      mvcc_charge_work(m, MVCC_STEP) ?:
+		      mvcc_attached_skip(m, &a, (struct pbft_slice){ p->data, p->len });
+	}
 	pbft_pairs_end(&a.pairs);
 	return ret ?: min(more, 0);
 }
@@ -251,7 +272,7 @@ int mvcc_op_revoke(struct mvcc *m, struct mvcc_reader *r)
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
-	ret = mvcc_lease_find(m, id, &l) ?: check_keys_writable(m, id) ?:
+	ret = mvcc_lease_find(m, id, &l) ?: check_keys_writable(m, id) ?: weigh_keys(m) ?:
 	      mvcc_charge_work(m, work_to_end(m, &l)) ?: end_lease(m, id, &l);
 	if (!ret)
 		mvcc_put(m->out, m->revision, 8);
@@ -266,7 +287,7 @@ static int expire(struct mvcc *m, const MDB_val *key, struct mvcc_key *k, u64 *d
 {
 	const u64 id = mvcc_number_at(key, 9, 8);
 	struct mvcc_lease l;
-	const int ret = load(m, id, &l) ?: end_lease(m, id, &l);
+	const int ret = load(m, id, &l) ?: weigh_keys(m) ?: end_lease(m, id, &l);
 
 	deadline_key(k, id, &l);
 	*done += 1 + work_to_end(m, &l) / MVCC_DELETE;

@@ -51,7 +51,9 @@ int mvcc_attached_next(struct mvcc *m, struct mvcc_attached *a, struct pbft_slic
 /* Get the next key, which must exist, and advance *@from with mvcc_step_past(). */
 int mvcc_attached_take(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *buf,
 		       struct pbft_slice *key);
-/* Return 1 if @lease may have a key in @range, 0 if it has none, or -errno. */
-int mvcc_attached_in(struct mvcc *m, u64 lease, const struct mvcc_range *range);
+/* Pass over the following keys that share @prefix with the last one, as far as that is cheap. */
+int mvcc_attached_skip(struct mvcc *m, struct mvcc_attached *a, struct pbft_slice prefix);
+/* Return 1 if the lease of m->deletion may still have a key in @range, 0 if not, or -errno. */
+int mvcc_attached_remain(struct mvcc *m, const struct mvcc_range *range);
 
 #endif /* PBFT_SERVICES_MVCC_LEASE_H */

@@ -34,6 +34,7 @@ enum mvcc_record {
 	MVCC_META = 'M',
 	MVCC_NODE = 'N',	/* continues MVCC_HEAD for long keys: see heads.c */
 	MVCC_UPLOAD_PIECE = 'P',	/* followed by client id, upload slot and piece number */
+	MVCC_CENSUS = 'Q',	/* the range whose keys are being counted for a large deletion */
 	MVCC_DELETION = 'R',	/* the large deletion whose events are still being written */
 	MVCC_TICKS = 'T',
 	/* followed by client id and upload slot; describes a request sent in pieces */
@@ -99,6 +100,9 @@ struct mvcc {
 	 */
 	u32 budget;
 	u32 deleted;		/* keys deleted by the current request */
+	u32 key_weight;		/* the work for each short key of a lease that ends now */
+	bool deleted_many;	/* the current request has made its one large deletion */
+	const struct mvcc_range *to_count;	/* it was refused until this range is counted */
 	struct mvcc_deletion deletion;	/* last, because it is too large to clear each time */
 };
 
@@ -108,6 +112,7 @@ struct mvcc {
 #define MVCC_WRITE	32	/* cost of writing an event */
 #define MVCC_SMALL_WORK	512	/* work units of a request once the budget is spent */
 #define MVCC_PAGE_WORK	16384	/* work units that an operation may spend on scanning */
+#define MVCC_RARE_BYTES	64	/* so many bytes of mvcc_store_rare() cost one unit */
 #define MVCC_DELETE	(MVCC_SEEK + MVCC_WRITE)	/* cost of finding and deleting a key */
 
 /* Return what the write of a key of @len bytes costs beyond MVCC_WRITE. */
@@ -136,6 +141,9 @@ int mvcc_load(struct mvcc *m, const struct mvcc_key *k, MDB_val *value);
 int mvcc_store(struct mvcc *m, const struct mvcc_key *k, const void *value, u32 len);
 /* Delete the record with the key @k. A missing record is not an error. */
 int mvcc_erase(struct mvcc *m, const struct mvcc_key *k);
+/* For the one record of @type, which rarely exists. Its change invalidates no cached read. */
+int mvcc_load_rare(struct mvcc *m, enum mvcc_record type, struct mvcc_reader *r);
+int mvcc_store_rare(struct mvcc *m, enum mvcc_record type, const struct pbft_kv_writer *w);
 /* Like mvcc_load() and mvcc_store(), for a record of @count numbers. */
 int mvcc_load_numbers(struct mvcc *m, const struct mvcc_key *k, u64 *number, u32 count);
 int mvcc_store_numbers(struct mvcc *m, const struct mvcc_key *k, const u64 *number, u32 count);
@@ -268,12 +276,6 @@ struct mvcc_walk {
 	struct mvcc_range range;
 	bool ended;
 	u32 work;		/* what the last step has cost */
-	/*
-	 * If the caller sets @passes, one step may pass over several long keys. It then looks like a
-	 * step to a deleted key, and @passed says how many of them exist.
-	 */
-	enum { MVCC_PASS_NONE, MVCC_PASS_DELETED, MVCC_PASS_ANY } passes;
-	u64 passed;
 	u32 level;
 	struct mvcc_pos node[MVCC_LEVELS];
 	u8 key[PBFT_MVCC_LONG_KEY_MAX];
@@ -285,10 +287,21 @@ int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 		   struct mvcc_version *v);
 void mvcc_walk_end(struct mvcc_walk *w);
 
-/* ---- deletions (delete.c, large_deletion.c) -------------------------------------------------- */
+/* ---- deletions (delete.c, census.c, large_deletion.c) -------------------------------------- */
 
 /* Delete the keys of @range, and add their number to m->deleted. */
 int mvcc_delete_range(struct mvcc *m, const struct mvcc_range *range);
+
+/* Count some more keys of @range, unless another range is being counted. */
+int mvcc_census_advance(struct mvcc *m, const struct mvcc_range *range);
+/*
+ * End the count of @range: set *@keys, and move the range's start towards the first of them, with its
+ * bytes in @buf. Return -ENOENT if the range is not being counted, and MVCC_BUSY if it is too early.
+ */
+int mvcc_census_take(struct mvcc *m, struct mvcc_range *range, u8 *buf, u64 *keys);
+/* Call this when @key has been created or deleted. */
+int mvcc_census_note(struct mvcc *m, struct pbft_slice key, bool created);
+int mvcc_census_expire(struct mvcc *m);
 
 static inline bool mvcc_is_deleting(const struct mvcc *m)
 {
@@ -323,10 +336,16 @@ int mvcc_deletion_continue(struct mvcc *m);
 /* Like mvcc_head(), before a write of @key. If the key is covered, write its deletion first. */
 int mvcc_head_to_write(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v);
 
-/* Copy @key to @buf, which holds MVCC_BOUND_MAX bytes, and return the key that follows it. */
+/* Return a copy of @key in @buf, which holds MVCC_BOUND_MAX bytes. */
+static inline struct pbft_slice mvcc_keep(u8 *buf, struct pbft_slice key)
+{
+	return (struct pbft_slice){ memmove(buf, key.data, key.len), key.len };
+}
+
+/* Move @key to @buf, and return the key that follows it. */
 static inline struct pbft_slice mvcc_step_past(struct pbft_slice *key, u8 *buf)
 {
-	key->data = memmove(buf, key->data, key->len);
+	*key = mvcc_keep(buf, *key);
 	buf[key->len] = 0;
 	return (struct pbft_slice){ buf, key->len + 1 };
 }

@@ -280,7 +280,7 @@ static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
 	}
 	pbft_store_op_end(st, &start);
 	mvcc_commit(m);
-	return ret;
+	return ret == MVCC_BUSY && m->to_count ? mvcc_census_advance(m, m->to_count) ?: ret : ret;
 }
 
 /*

@@ -11,7 +11,8 @@
 #define BATCH_WORK	(1u << 18)
 /* The work of counting and deleting PBFT_MVCC_KEYS_MAX keys. */
 #define DELETION_WORK	(PBFT_MVCC_KEYS_MAX * (MVCC_DELETE + 2 * MVCC_STEP))
-#define TICK_WORK	(1024 * MVCC_DELETE)
+/* More would stall requests, because each checkpoint waits for the commit of the previous one. */
+#define TICK_WORK	(32 * MVCC_DELETE)
 
 _Static_assert(DELETION_WORK < PBFT_REQUEST_WORK, "a request can delete that many keys at once");
 
@@ -39,6 +40,8 @@ void mvcc_begin_request(struct mvcc *m)
 	if (m->small && pbft_op_budget(m->op)->enforced)
 		m->work_max = min(m->work_max, m->allowance);
 	m->deleted = 0;
+	m->deleted_many = false;
+	m->to_count = NULL;
 }
 
 /* The client of a plain LIST does not retry, so the work of other keys must not limit it. */
