@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/ops/mvcc.h"
 #include "format.h"
 #include "lib/ops/kv.h"
 #include "store/offline.h"
@@ -36,6 +37,7 @@ struct restore {
 	struct pbft_mapping map;
 	u64 uncommitted;
 	char *err;
+	bool exceeds_old_mvcc;	/* see exceeds_old_mvcc() */
 };
 
 static int os_failed(struct restore *r)
@@ -212,6 +214,20 @@ static int commit_part(struct restore *r)
 	return rc ?: pbft_store_unmap_pages(r->st, &r->map) ?: pbft_store_begin(r->st);
 }
 
+/*
+ * If the service is mvcc, does @e belong to a long key, a large deletion or a large lease
+ * (Documentation/internals/mvcc.rst)? Those need the rules of cluster version 3.
+ */
+static bool exceeds_old_mvcc(const struct pbft_page_entry *e)
+{
+	struct mvcc_reader lease = { e->value, e->vlen, false };
+	const u8 type = e->klen ? *(const u8 *)e->key : 0;
+
+	mvcc_get_bytes(&lease, 2 * sizeof(u64));
+	return type == 'N' || type == 'Q' || type == 'R' ||
+	       (type == 'L' && mvcc_get(&lease, 8) > PBFT_MVCC_KEYS_MAX);
+}
+
 static int record(struct pbft_snap_consumer *c, const struct pbft_snap_entry *entry)
 {
 	struct restore *r = container_of(c, struct restore, consumer);
@@ -228,6 +244,7 @@ static int record(struct pbft_snap_consumer *c, const struct pbft_snap_entry *en
 		return pbft_snap_fail(r->err, -EBADMSG,
 				      "the snapshot has a key of %u bytes with a value of %u bytes, which is more than this release stores",
 				      e->klen, e->vlen);
+	r->exceeds_old_mvcc |= exceeds_old_mvcc(e);
 	rc = put_pair(r->st, entry);
 	r->uncommitted += 2 * e->klen + e->vlen + PAIR_OVERHEAD;
 	if (!rc && r->uncommitted >= COMMIT_BYTES)
@@ -280,14 +297,16 @@ static int drop_offers(struct pbft_store *st)
 	return pbft_state_put(st, PBFT_SESSION_SERVICE, 1, PBFT_ST_OK, number, res.len);
 }
 
-/* State format 1 ends at cluster version 1, whose rules would misread the records. */
-static int check_version(struct restore *r, const struct pbft_snap_info *info)
+/* State format 1 ends at cluster version 1, so it cannot have a state that depends on version 3. */
+static int drop_version(struct restore *r, const struct pbft_snap_info *info,
+			const struct pbft_members *m)
 {
 	if (!info->enabled || r->st->summed)
 		return 0;
-	return pbft_snap_fail(r->err, -EINVAL,
-			      "the snapshot has cluster version %u, so the cluster file needs StateFormat = 2",
-			      info->enabled);
+	if (m->rules || (r->exceeds_old_mvcc && !strcmp(info->service, "mvcc")))
+		return pbft_snap_fail(r->err, -EINVAL,
+				      "the snapshot has roles, long keys, or a large lease or deletion, so the cluster file needs StateFormat = 2");
+	return store_failed(r, pbft_store_enable_version(r->st, 0));
 }
 
 /*
@@ -325,8 +344,8 @@ static int done(struct pbft_snap_consumer *c, const struct pbft_snap_info *info,
 {
 	struct restore *r = container_of(c, struct restore, consumer);
 	struct pbft_members m = { 0 };
-	int rc = check_id(r, info) ?: check_state_epoch(r, info) ?: check_version(r, info) ?:
-		 pbft_restored_members(&m, info, r->o, r->err);
+	int rc = check_id(r, info) ?: check_state_epoch(r, info) ?:
+		 pbft_restored_members(&m, info, r->o, r->err) ?: drop_version(r, info, &m);
 
 	r->st->head.time = info->head.time;
 	rc = rc ?: store_failed(r, put_members(r->st, &m) ?: put_origin(r, info, &m) ?:

@@ -28,8 +28,8 @@ stop 0 1 2 3
 ctl snapshot save "$(db 0)" snapshot || bail "no snapshot: $(cat err)"
 restores 2
 check "a restore keeps the version" head_has restored.2 'version 3'
-! restores 1 && grep -q 'needs StateFormat = 2' err
-ok $? "a restore in state format 1 is refused"
+restores 1 && head_has restored.1 'seq 0' && ! head_has restored.1 'version 3'
+ok $? "a restore in state format 1 drops it"
 
 if ! build_release a8125e34; then
 	skip "replicas of a8125e34 and of today" "this tree has no history"
@@ -37,6 +37,8 @@ if ! build_release a8125e34; then
 fi
 check "the old release refuses a restored database" \
 	exits 1 'has format 5' "$old/pbftd" --dump-head --db restored.2 --service mvcc
+"$old/pbftd" --dump-head --check --db restored.1 --service mvcc >out
+ok $? "it opens one that was restored in state format 1"
 
 rm -r cluster app m0 m1 m2 m3
 init_cluster

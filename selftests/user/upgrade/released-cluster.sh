@@ -244,6 +244,9 @@ for archive in "$USER_TEST"/selftests/released/roles-*.tar.xz; do
 	client_conf=cluster/cluster.conf
 	check_roles "$version"
 	rm -r m0 m1 m2 m3
+	sed '/^StateFormat/d' rescued/cluster.conf >format1.conf
+	check "$version: a restore in state format 1 is refused" exits 1 'needs StateFormat = 2' \
+		"$bin/pbftctl" snapshot restore backup -c format1.conf --db format1
 	for i in 0 1 2 3; do
 		"$bin/pbftctl" join "rescued/127.0.0.1_2770$i.bundle" --userspace --dir m$i \
 			--restore backup >out || bail "$version: the snapshot cannot be restored"

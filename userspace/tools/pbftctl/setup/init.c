@@ -153,9 +153,6 @@ static int make_cluster(struct init *in)
 	} else {
 		in->text = pbft_cluster_text(&c);
 		rc = in->text ? 0 : failed(in->cmd, "out of memory");
-		if (!rc && in->snapshot.enabled && c.state_format != 2)
-			rc = failed(in->cmd, "the snapshot has cluster version %u, which needs StateFormat=2",
-				    in->snapshot.enabled);
 		pbft_cluster_free(&c);
 	}
 	free(text);
