@@ -15,6 +15,12 @@
 
 static struct pending items[PBFT_CLIENT_WINDOW];
 
+static void drop_value(struct pending *item)
+{
+	free(item->value);
+	item->value = NULL;
+}
+
 /* @status is an exit status, whose cause has been reported. */
 static void finish(struct pending *item, int status, const struct pbft_slice *found)
 {
@@ -24,7 +30,7 @@ static void finish(struct pending *item, int status, const struct pbft_slice *fo
 		p->done++;
 	else
 		p->status = p->status ?: status ?: EXIT_CLUSTER;
-	free(item->value);
+	drop_value(item);
 	item->busy = false;
 	p->busy--;
 }
@@ -182,6 +188,9 @@ static bool submit(struct pipeline *p)
 		fail(item, pbft_mvcc_strerror(ret));
 	else
 		p->next++;
+	/* The library has its own copy of a value that is being stored. */
+	if (!ret && p->stores)
+		drop_value(item);
 	return !ret && !p->tool->open;
 }
 

@@ -11,16 +11,21 @@
 
 static u8 line[RECORDS_LINE_MAX];
 
-u8 *records_line(struct records *r, size_t *len)
+u8 *records_line_to(struct records *r, u8 *buf, size_t size, size_t *len)
 {
 	bool terminated;
 
-	*len = input_field(&r->in, '\n', line, sizeof(line), &terminated);
+	*len = input_field(&r->in, '\n', buf, size, &terminated);
 	if (!*len && !terminated)
 		return NULL;
 	r->pass.line++;
 	r->pass.unterminated = !terminated;
-	return line;
+	return buf;
+}
+
+u8 *records_line(struct records *r, size_t *len)
+{
+	return records_line_to(r, line, sizeof(line), len);
 }
 
 enum next records_found(struct records *r, struct record *out, const u8 *key, size_t klen,

@@ -62,14 +62,16 @@ bool records_may_append(const char *path, bool nul, bool *cut);
 
 /* ---- helpers for the parsers of the file formats ---- */
 
-/* The longest line of a record. JSON may need six characters to escape one byte. */
-#define RECORDS_LINE_MAX	(6 * (PBFT_MVCC_LONG_KEY_MAX + PBFT_MVCC_VALUE_MAX) + 1024)
+/* The longest line of a record that is not in JSON. */
+#define RECORDS_LINE_MAX	(PBFT_MVCC_LONG_KEY_MAX + PBFT_MVCC_VALUE_MAX + 1024)
 
 /*
  * Return the next line, or NULL at the end of the file. *@len is its full length, but only the
  * first RECORDS_LINE_MAX bytes are stored.
  */
 u8 *records_line(struct records *r, size_t *len);
+/* The same, with the caller's buffer of @size bytes. */
+u8 *records_line_to(struct records *r, u8 *buf, size_t size, size_t *len);
 /* Fill in @out with a parsed record, or report that its key or value has an invalid length. */
 enum next records_found(struct records *r, struct record *out, const u8 *key, size_t klen,
 			const u8 *value, size_t vlen);

@@ -180,12 +180,20 @@ static enum next parse_line(struct records *r, const u8 *line, u32 len, struct r
 enum next records_parse_json(struct records *r, struct record *out)
 {
 	enum next next = NEXT_END;
+	/* JSON may need six characters for one byte. Other formats should not pay for that. */
+	const size_t most = 6 * RECORDS_LINE_MAX;
+	static u8 *buf;
 	const u8 *line;
 	size_t size;
 	u32 len;
 
-	while (next == NEXT_END && (line = records_line(r, &size))) {
-		if (size > RECORDS_LINE_MAX)
+	buf = buf ?: malloc(most);
+	if (!buf) {
+		report_error("out of memory");
+		return NEXT_FAILED;
+	}
+	while (next == NEXT_END && (line = records_line_to(r, buf, most, &size))) {
+		if (size > most)
 			return malformed(r, "is longer than any record");
 		len = size - (size && line[size - 1] == '\r');
 		pbft_text_trim(&line, &len);
