@@ -55,7 +55,7 @@ def large(client):
     assert client.get("big/b") == value and client.cas(key, None, "1") and client.get(key) == b"1"
     assert list(client.list("big/")) == [(b"big/a", b"small"), (b"big/b", value), (key, b"1")]
     raises(ValueError, "1.5 MiB", client.put, "big/b", value + b"x")
-    raises(ValueError, "500", client.put, key + b"k", "")
+    raises(ValueError, "4096", client.put, key.ljust(4097, b"k"), "")
     assert client.delete(key) and client.delete("big/", prefix=True) and not client.get("big/a")
 
 
