@@ -106,9 +106,14 @@ static void long_keys(void)
 	fill('b', 1500, longest.len, -1);
 	ok(keys_of(-1) == 1800 && !GET("a", .end = TEXT("c")) && direct_response->n_kvs == 1800,
 	   "many pages of long keys are listed, each key once");
+	pbft_mvcc_watch_close(w.w);
+	direct_watch(&w, TEXT("b"), TEXT("c"), 0);
 	ok(!CALL(PBFT_MVCC_REVOKE, .lease = -1) && direct_records(MVCC_DELETION) &&
 	   !count_at("a", "c", 0), "fewer long keys make a large deletion");
+	direct_run(NSEC_PER_SEC);
 	finish_deletion();
+	ok(w.events == 1500, "a watch waits for the events of a lease's long keys");
+	pbft_mvcc_watch_close(w.w);
 	fill('b', 4000, longest.len, 0);
 	ok(!CALL(PBFT_MVCC_DELETE, RANGE("a", "c")) && direct_response->count == 4000,
 	   "a range of many long keys is deleted");
