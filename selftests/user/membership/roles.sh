@@ -50,6 +50,10 @@ check "a second key replaces no other" exits 1 '--client NAME' pbftctl join clus
 check "join --client installs it beside the first" ctl join cluster/web.bundle --dir pg --client web
 check "its role may do nothing" exits 3 'role web has no read' \
 	pbft-kv -c pg/clients/web/cluster.conf -k pg/clients/web/client.key -t 120 get /pg/k
+agree assign 1003 gp
+check "submit warns of a mistyped role" grep -q 'gp has no rule' err
+agree assign 1003 pg
+check_is "and of no other" "$(cat err)" ''
 agree revoke 1003
 check_is "a revoked client loses its role" "$(roles)" "$shown client 100 "
 

@@ -250,7 +250,7 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 	for (u32 i = 0; i < ch->n_steps; i++)
 		drops |= ch->steps[i].kind == pbft_step_kind("drop");
 	if (m->version < PBFT_VERSION_ROLES && pbft_change_edits_rules(ch))
-		return pbft_refusal(why, "roles need cluster version 3, which begins once every voter is up, runs this release and has state format 2: see pbftctl doctor");
+		return pbft_refusal(why, "roles need cluster version 3, which begins once every voter is up, runs this release and has state format 2 (pbftd --migrate): see the voters' logs");
 	if (ch->n_signed < m->now->approvals)
 		return pbft_refusal(why, "the change has %u of the %u signatures that it needs", ch->n_signed,
 				    m->now->approvals);

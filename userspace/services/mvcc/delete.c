@@ -2,7 +2,10 @@
 /* Deletes a range of keys. If that is too much work for one batch, large_deletion.c takes over. */
 #include "mvcc.h"
 
-/* The weight of a deleted key in check_small(), which so gives up after about 80,000 of them. */
+/*
+ * Deleted keys that are not yet compacted must be skipped. Their work counts this many times, so that
+ * a range with more than about 80,000 of them is left to a large deletion.
+ */
 #define DELETED_WEIGHT	8
 
 /*

@@ -383,6 +383,8 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 
 	if (own_key)
 		rc = check_new_key(&t, &then);
+	if (!rc)
+		warn_of_empty_roles(cmd, &ch, &then);
 	if (!rc && t.dry_run)
 		rc = print_members(&(struct pbft_members){
 			.now = then.next ?: then.now, .rules = then.rules, .version = then.version,

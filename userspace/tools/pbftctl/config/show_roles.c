@@ -88,3 +88,26 @@ void put_roles(struct json_object *o, const struct pbft_members *m)
 		json_object_array_add(list, entry);
 	}
 }
+
+void warn_of_empty_role(const struct command *cmd, const struct pbft_role *role)
+{
+	if (role && !role->readable.count)
+		failed(cmd, "warning: the role %s has no rule, so it may do nothing yet: see the step allow of pbftctl change",
+		       role->name);
+}
+
+static bool assigns(const struct pbft_change *ch, const struct pbft_role *role)
+{
+	for (const struct pbft_step *s = ch->steps; s < ch->steps + ch->n_steps; s++)
+		if (s->kind == pbft_step_kind("assign") && !strcmp(s->arg[1], role->name))
+			return true;
+	return false;
+}
+
+void warn_of_empty_roles(const struct command *cmd, const struct pbft_change *ch,
+			 const struct pbft_members *then)
+{
+	for (u32 i = 0; then->rules && i < then->rules->n_roles; i++)
+		if (assigns(ch, &then->rules->role[i]))
+			warn_of_empty_role(cmd, &then->rules->role[i]);
+}

@@ -9,5 +9,10 @@
 void print_roles(const struct pbft_members *m);
 /* Add the fields "roles" and "unrestricted" to @o. */
 void put_roles(struct json_object *o, const struct pbft_members *m);
+/* Warn if @role, which may be NULL, allows nothing. Often its name is mistyped. */
+void warn_of_empty_role(const struct command *cmd, const struct pbft_role *role);
+/* Do so for each role that @ch assigns. @then is the membership after that change. */
+void warn_of_empty_roles(const struct command *cmd, const struct pbft_change *ch,
+			 const struct pbft_members *then);
 
 #endif /* PBFT_TOOLS_PBFTCTL_CONFIG_SHOW_ROLES_H */

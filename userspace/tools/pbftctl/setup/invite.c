@@ -14,6 +14,7 @@
 #include "tools/pbftctl/config/daemons.h"
 #include "tools/pbftctl/config/directory.h"
 #include "tools/pbftctl/config/session.h"
+#include "tools/pbftctl/config/show_roles.h"
 
 #define INVITED_IDS	1000	/* an invited client's id is this plus the number of its change */
 
@@ -268,9 +269,7 @@ static int register_client(struct invite *v, struct admin_session *s)
 
 static void report_client(const struct invite *v, const struct pbft_role *role)
 {
-	if (role && !role->readable.count)
-		failed(v->cmd, "warning: the role %s has no rule, so it may do nothing yet: see the step allow of pbftctl change",
-		       role->name);
+	warn_of_empty_role(v->cmd, role);
 	if (wants_json) {
 		struct json_object *o = json_object_new_object();
 
