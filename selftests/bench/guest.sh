@@ -181,8 +181,10 @@ null_daemon()	{ start_daemon_of "$2" --service null --null-reply "$1"; }
 # cluster version that lets clients pack several writes into one request.
 store_daemon()
 {
-	start_daemon_of "$1" --db "$T/$NAME-db$1" -c "$CONF" -k "$KEYS/replica-$1.key" \
-		$DAEMON_OPTIONS
+	id=$1
+	shift
+	start_daemon_of "$id" --db "$T/$NAME-db$id" -c "$CONF" -k "$KEYS/replica-$id.key" \
+		$DAEMON_OPTIONS "$@"
 }
 
 user_null()	{ start_user_of "$2" --service null --null-reply "$1"; }
@@ -196,7 +198,8 @@ journal_file()
 	fi
 }
 
-kernel_file()	{ kernel_up "$1" --genesis --journal "$T/$NAME-journal$1"; }
+# The daemon brings the instance up, as it does after pbftctl join.
+kernel_file()	{ store_daemon "$1" --genesis --journal "$T/$NAME-journal$1"; }
 user_waits()	{ wait_until user_is_up "$1"; }
 
 user_file()
@@ -222,7 +225,7 @@ cluster()
 	l) each kernel_setconf; each kernel_first; each store_daemon ;;
 	[aA]) each kernel_null "$2"; each journal_first async ;;
 	[sS]) each kernel_null "$2"; each journal_first sync ;;
-	j) each kernel_setconf; each journal_file; each kernel_file; each store_daemon ;;
+	j) each journal_file; each kernel_file ;;
 	w) each journal_file; each user_file; each user_waits ;;
 	u) each user_null "$2"; each user_waits ;;
 	esac
@@ -231,7 +234,7 @@ cluster()
 	esac
 }
 
-wait_kernel_active()	{ wait_kernel "$1" --active; }
+wait_kernel_active()	{ wait_until wait_kernel "$1" --active; }
 
 # workload NAME: set WORK to the options of pbft-bench for this workload
 workload()

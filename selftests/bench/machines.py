@@ -217,7 +217,7 @@ def main() -> int:
                         help="run only these: " + ", ".join(names))
     parser.add_argument("--pbftd", default="", metavar="OPTIONS", help="as in --pbftd=--no-cache")
     args = parser.parse_args()
-    chosen = set(args.loads) or set(names) - {ROLES}
+    chosen = set(args.loads or names)
     if not chosen.issubset(names):
         parser.error("there is no such load")
     loads = [x for x in LOADS if x.name in chosen]
