@@ -317,6 +317,25 @@ static void emptied_at_once(u64 limit, u32 size)
 	end();
 }
 
+static void emptied_after_a_put(void)
+{
+	struct pbft_mvcc_request both[] = {
+		{ PBFT_MVCC_PUT, .key = TEXT("cleared") },
+		{ PBFT_MVCC_DELETE, .key = TEXT("0"), .end = TEXT("a") },
+	};
+	u32 keys = 0;
+	char key[16];
+
+	begin(1 << 20, 3, VOTERS);
+	do
+		sprintf(key, "%u", keys++);
+	while (!CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, 20000 }));
+	CALL(PBFT_MVCC_TXN, .success = both, .n_success = 2);
+	idle(100);
+	ok(!put_large(200000), "a transaction that puts before it deletes frees a full store too");
+	end();
+}
+
 int main(void)
 {
 	for (u32 i = 0; pbft_votes[i]; i++)
@@ -331,5 +350,6 @@ int main(void)
 	frees_itself(1 << 20, 400000, true);
 	emptied_at_once(1 << 20, 20000);
 	emptied_at_once(4 << 20, 1);
+	emptied_after_a_put();
 	return done_testing();
 }

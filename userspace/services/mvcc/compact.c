@@ -67,7 +67,8 @@ int mvcc_op_compact(struct mvcc *m, struct mvcc_reader *r)
 /*
  * A compaction keeps the versions that its own revision has replaced. If that revision has deleted
  * what fills the store, no write can follow, and the store would stay full. So add a revision whose
- * only event has the empty key, which nobody sees, and compact to that.
+ * only event has the empty key, which nobody sees, and compact to that. Any of a revision's events
+ * may be such a deletion, so do this once for every full store.
  */
 int mvcc_compact_last_deletion(struct mvcc *m)
 {
@@ -78,7 +79,7 @@ int mvcc_compact_last_deletion(struct mvcc *m)
 	if (!m->v3 || m->meta.compacted != m->revision || !mvcc_is_full(m))
 		return 0;
 	err = mvcc_event(m, (struct mvcc_pos){ m->revision, 0 }, &e);
-	if (err || e.v.version || !e.key.len)
+	if (err || !e.key.len)
 		return err == -ENOENT ? 0 : err;
 	err = mvcc_head(m, no_key, &old) ?: mvcc_append(m, no_key, &old, NULL, 0);
 	mvcc_commit(m);
