@@ -234,6 +234,25 @@ static void writes_while_counting(void)
 	direct_close();
 }
 
+/* Correcting the count of a range must not add to the work of the deletions inside it. */
+static void deletions_while_counting(void)
+{
+	struct pbft_mvcc_request three[] = {
+		{ PBFT_MVCC_DELETE, RANGE("a", "b") }, { PBFT_MVCC_DELETE, RANGE("x", "y") },
+		{ PBFT_MVCC_DELETE, .key = TEXT("a"), .end = LONG(PBFT_MVCC_LONG_KEY_MAX) },
+	};
+
+	open_version_3();
+	fill('a', 16000, 7, 0);
+	fill('b', 2000, 7, 0);
+	fill('x', 1, 7, 0);
+	ok(!CALL(PBFT_MVCC_TXN, .success = three, .n_success = 3) && !count_at("a", "y", 0),
+	   "a transaction first deletes a part of its large range");
+	finish_deletion();
+	ok(!count_at("a", "y", 0) && !mvcc_needs_ticks(direct.st), "its deletion ends");
+	direct_close();
+}
+
 static void large_leases(void)
 {
 	const u8 grant[18] = { MVCC_MAGIC, PBFT_MVCC_GRANT, 1, [10] = 2 };
@@ -290,6 +309,7 @@ int main(void)
 	long_keys();
 	large_ranges();
 	writes_while_counting();
+	deletions_while_counting();
 	large_leases();
 	restored_revisions();
 	return done_testing();

@@ -12,7 +12,7 @@ static const char *const messages[] = {
 	[PBFT_MVCC_TOO_MANY_OPS] =
 		"the transaction has too many operations: the limits are 128 in a list, 1024 in all, and a depth of 32",
 	[PBFT_MVCC_TOO_MANY_KEYS] =
-		"the request covers too many keys: it may compare a million, and delete more than 16384 in only one range (in none before cluster version 3)",
+		"the request covers too many keys: it may compare a million, and delete 16384 in all, apart from one large range (which needs cluster version 3)",
 	[PBFT_MVCC_DUPLICATE_KEY] = "the transaction puts a key that it also puts or deletes elsewhere",
 	[PBFT_MVCC_KEY_NOT_FOUND] = "the key does not exist",
 	[PBFT_MVCC_COMPACTED] = "the revision has been compacted",

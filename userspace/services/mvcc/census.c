@@ -12,6 +12,7 @@
 
 struct census {
 	u64 deadline, keys;
+	u64 correction;			/* the part of @keys that is stored in a record of its own */
 	bool complete;
 	struct mvcc_range range;
 	struct pbft_slice first;	/* no counted key sorts before this */
@@ -22,12 +23,16 @@ struct census {
 static int load(struct mvcc *m, struct census *c)
 {
 	struct mvcc_reader r;
-	const int err = mvcc_load_rare(m, MVCC_CENSUS, &r);
+	struct mvcc_key k;
+	int err = mvcc_load_rare(m, MVCC_CENSUS, &r);
 
 	if (err)
 		return err;
+	err = mvcc_load_numbers(m, mvcc_key(&k, MVCC_CORRECTION), &c->correction, 1);
+	if (err && err != -ENOENT)
+		return err;
 	c->deadline = mvcc_get(&r, 8);
-	c->keys = mvcc_get(&r, 8);
+	c->keys = mvcc_get(&r, 8) + c->correction;
 	c->complete = mvcc_get(&r, 1);
 	c->range = mvcc_get_range(&r, PBFT_MVCC_LONG_KEY_MAX);
 	c->first = mvcc_get_string(&r);
@@ -42,7 +47,7 @@ static int store(struct mvcc *m, const struct census *c)
 	struct pbft_kv_writer w = { record, sizeof(record), 0 };
 
 	mvcc_put(&w, c->deadline, 8);
-	mvcc_put(&w, c->keys, 8);
+	mvcc_put(&w, c->keys - c->correction, 8);
 	mvcc_put(&w, c->complete, 1);
 	mvcc_put_range(&w, c->range.key, c->range.end);
 	mvcc_put_string(&w, c->first);
@@ -54,7 +59,7 @@ static int erase(struct mvcc *m)
 {
 	struct mvcc_key k;
 
-	return mvcc_erase(m, mvcc_key(&k, MVCC_CENSUS));
+	return mvcc_erase(m, mvcc_key(&k, MVCC_CENSUS)) ?: mvcc_erase(m, mvcc_key(&k, MVCC_CORRECTION));
 }
 
 static bool is_of(const struct census *c, const struct mvcc_range *range)
@@ -111,17 +116,25 @@ int mvcc_census_take(struct mvcc *m, struct mvcc_range *range, u8 *buf, u64 *key
 	return erase(m);
 }
 
+/*
+ * A deletion never rewrites the bounds, which may be long. That work would make its fate depend on
+ * whether a count is in progress, even on the count for which its own transaction waits.
+ */
 int mvcc_census_note(struct mvcc *m, struct pbft_slice key, bool created)
 {
+	struct mvcc_key k;
 	struct census c;
 	const int err = load(m, &c);
 
 	if (err || !mvcc_contains(&c.range, key) || (!c.complete && mvcc_cmp(key, c.next) >= 0))
 		return err == -ENOENT ? 0 : err;
-	if (created && (!c.keys || mvcc_cmp(key, c.first) < 0))
+	if (created && (!c.keys || mvcc_cmp(key, c.first) < 0)) {
 		c.first = key;
-	c.keys += created ? 1 : -1;
-	return store(m, &c);
+		c.keys++;
+		return store(m, &c);
+	}
+	c.correction += created ? 1 : -1;
+	return mvcc_store_numbers(m, mvcc_key(&k, MVCC_CORRECTION), &c.correction, 1);
 }
 
 int mvcc_census_expire(struct mvcc *m)

@@ -195,31 +195,24 @@ static int defer_keys(struct mvcc *m, u64 id, u64 count)
 	       mvcc_deletion_begin(m, &none, id, count, first);
 }
 
-/* The deletion of each key may rewrite the records of another large deletion. */
-static int weigh_keys(struct mvcc *m)
+/* The deletion of each key may rewrite the record of another large deletion, with its bounds. */
+static u64 work_at_once(const struct mvcc *m, const struct mvcc_lease *l)
 {
-	struct mvcc_reader r;
+	const struct mvcc_deletion *d = &m->deletion;
+	const u32 bounds = mvcc_is_deleting(m) ? d->range.key.len + d->range.end.len + d->from.len : 0;
 
-	m->key_weight = MVCC_DELETE;
-	for (u8 type = MVCC_CENSUS; type <= MVCC_DELETION; type++) {
-		const int err = mvcc_load_rare(m, type, &r);
-
-		if (err && err != -ENOENT)
-			return err;
-		m->key_weight += err ? 0 : r.left / MVCC_RARE_BYTES;
-	}
-	return 0;
+	return l->keys * (MVCC_DELETE + bounds / MVCC_RARE_BYTES) + l->key_work;
 }
 
 static bool is_large(const struct mvcc *m, const struct mvcc_lease *l)
 {
-	return mvcc_is_large_deletion(m, l->keys * m->key_weight + l->key_work);
+	return mvcc_is_large_deletion(m, work_at_once(m, l));
 }
 
 /* Return the work that end_lease() does for the keys of @l. */
 static u32 work_to_end(const struct mvcc *m, const struct mvcc_lease *l)
 {
-	return is_large(m, l) ? MVCC_DELETE : l->keys * m->key_weight + l->key_work;
+	return is_large(m, l) ? MVCC_DELETE : work_at_once(m, l);
 }
 
 /*
@@ -272,7 +265,7 @@ int mvcc_op_revoke(struct mvcc *m, struct mvcc_reader *r)
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
-	ret = mvcc_lease_find(m, id, &l) ?: check_keys_writable(m, id) ?: weigh_keys(m) ?:
+	ret = mvcc_lease_find(m, id, &l) ?: check_keys_writable(m, id) ?:
 	      mvcc_charge_work(m, work_to_end(m, &l)) ?: end_lease(m, id, &l);
 	if (!ret)
 		mvcc_put(m->out, m->revision, 8);
@@ -287,11 +280,13 @@ static int expire(struct mvcc *m, const MDB_val *key, struct mvcc_key *k, u64 *d
 {
 	const u64 id = mvcc_number_at(key, 9, 8);
 	struct mvcc_lease l;
-	const int ret = load(m, id, &l) ?: weigh_keys(m) ?: end_lease(m, id, &l);
+	const int err = load(m, id, &l);
+	const u32 work = work_to_end(m, &l);
+	const int ret = err ?: end_lease(m, id, &l);
 
 	deadline_key(k, id, &l);
-	*done += 1 + work_to_end(m, &l) / MVCC_DELETE;
-	mvcc_count_work(m, MVCC_DELETE + work_to_end(m, &l));
+	*done += 1 + work / MVCC_DELETE;
+	mvcc_count_work(m, MVCC_DELETE + work);
 	return ret == MVCC_BUSY ? 0 : ret > 0 ? mvcc_damaged(m) : ret;
 }
 

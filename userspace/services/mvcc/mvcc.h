@@ -33,6 +33,7 @@ enum mvcc_record {
 	MVCC_LEASE = 'L',	/* followed by the lease id */
 	MVCC_META = 'M',
 	MVCC_NODE = 'N',	/* continues MVCC_HEAD for long keys: see heads.c */
+	MVCC_CORRECTION = 'O',	/* what writes have added to the count in MVCC_CENSUS */
 	MVCC_UPLOAD_PIECE = 'P',	/* followed by client id, upload slot and piece number */
 	MVCC_CENSUS = 'Q',	/* the range whose keys are being counted for a large deletion */
 	MVCC_DELETION = 'R',	/* the large deletion whose events are still being written */
@@ -100,7 +101,6 @@ struct mvcc {
 	 */
 	u32 budget;
 	u32 deleted;		/* keys deleted by the current request */
-	u32 key_weight;		/* the work for each short key of a lease that ends now */
 	bool deleted_many;	/* the current request has made its one large deletion */
 	const struct mvcc_range *to_count;	/* it was refused until this range is counted */
 	struct mvcc_deletion deletion;	/* last, because it is too large to clear each time */
@@ -167,7 +167,9 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op);
 int mvcc_end(struct mvcc *m);
 /* Refuse a request that would add @bytes to a full store. Deletions are never refused. */
 int mvcc_check_space(struct mvcc *m, u64 bytes);
-/* Is there no room for a request of the largest size, or in a small store for a quarter of it? */
+/* Is there no room for @bytes, or in a small store for a quarter of it? */
+bool mvcc_lacks_room(const struct pbft_store *st, u64 bytes);
+/* Is that so for a request of the largest size? */
 bool mvcc_is_full(const struct mvcc *m);
 
 /* ---- limits on work (work.c) ----------------------------------------------------------- */

@@ -28,9 +28,7 @@ static int load_votes(struct mvcc *m, union votes *v)
 /* This includes each store that STATUS calls full, which a small one is before it is 7/8 full. */
 static bool is_nearly_full(const struct pbft_store *st)
 {
-	const u64 reserve = min(max_t(u64, PBFT_MVCC_REQUEST_MAX, st->limit / 8), st->limit / 4);
-
-	return st->used + st->results + reserve > st->limit;
+	return mvcc_lacks_room(st, max_t(u64, PBFT_MVCC_REQUEST_MAX, st->limit / 8));
 }
 
 int mvcc_history(struct pbft_store *st, u32 epoch, u32 voter, struct pbft_history *h)

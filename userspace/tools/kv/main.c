@@ -93,7 +93,7 @@ LOGIN_HELP
 "  -V, --version\n"
 "\n"
 "Exit status: 0 success; 1 negative result (not found, conflict, mismatch);\n"
-"2 invalid arguments or files; 3 no usable answer from the cluster;\n"
+"2 invalid arguments or files; 3 a refusal, or no usable answer from the cluster;\n"
 "4 the output cannot be written.\n";
 
 static const struct command *find_command(const char *name)
