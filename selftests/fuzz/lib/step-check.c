@@ -343,7 +343,8 @@ void step_output(struct step_run *r, const struct pbft_out *out)
 		world_know(&r->w, &out->digest);
 		break;
 	case PBFT_OUT_READ:
-		fail_unless(r->bound && r->cfg.read_only, "a READ that nobody can answer");
+		/* Without a message it asks for a stored result, which needs no ReadOnly. */
+		fail_unless(r->bound && (r->cfg.read_only || !out->buf), "a READ that nobody can answer");
 		break;
 	case PBFT_OUT_DISCARD:
 		break;
