@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Tests the limits on clients' memory, in the core and in reassembly: who loses what, and when. */
+#include "../alloc.h"
 #include "../core-peers.h"
 #include "core/base/frag_pool.h"
 #include "core/internal.h"
@@ -149,6 +150,23 @@ static void test_reassembly(void)
 	pbft_frag_pool_clear(&pool);
 }
 
+static void test_no_memory(u32 nth)
+{
+	struct pbft_frag_pool pool;
+
+	peers_start(&p, true);
+	alloc_fail(nth);
+	ok(pbft_client_add(p.core, OTHER) == -ENOMEM && !pbft_client_add(p.core, OTHER),
+	   "a client can be added again after allocation %u has failed", nth);
+	pbft_frag_pool_init(&pool, SECOND);
+	alloc_fail(nth);
+	add_half(&pool, OTHER, 1, 0);
+	ok(list_empty(&pool.keys[OTHER % PBFT_FRAG_BUCKETS]) && !add_half(&pool, OTHER, 1, 1) &&
+	   add_half(&pool, OTHER, 1, 0), "a fragment then leaves nothing behind, and can be repeated");
+	pbft_frag_pool_clear(&pool);
+	peers_stop(&p);
+}
+
 static void test_total(void)
 {
 	struct pbft_config cfg = { .n = PEERS_N };
@@ -170,6 +188,8 @@ int main(void)
 	test_replies();
 	test_idle();
 	test_reassembly();
+	test_no_memory(1);
+	test_no_memory(2);
 	test_total();
 	return done_testing();
 }

@@ -134,6 +134,28 @@ static void test_hello(void)
 	peers_stop(&p);
 }
 
+static void test_hello_lookup(void)
+{
+	const struct pbft_read_answer nothing = { 0 };
+	struct peers_batch b = peers_one(1, 1);
+
+	peers_start(&p, true);
+	peers_enter(&p, 1, 0, 0);
+	b.session = 5;
+	peers_commit(&p, 1, &b);
+	/* As after a restart, the core now knows nothing of the client's sessions. */
+	pbft_client_del(p.core, PEERS_CLIENT);
+	pbft_client_add(p.core, PEERS_CLIENT);
+	send_hello(PEERS_CLIENT, 4, 1);
+	ok(!p.sent[PBFT_HELLO_ACK] && p.out[PBFT_OUT_READ] == 1, "a HELLO waits for the stored session");
+	pbft_read_done(p.core, p.now, &p.read, &nothing);
+	pbft_read_done(p.core, p.now, &p.read, &nothing);
+	peers_drain(&p);
+	ok(p.sent[PBFT_HELLO_ACK] == 1 && p.hello_ack == PBFT_HELLO_REPLACED,
+	   "it is refused, once, if a newer session is in the log but has not executed");
+	peers_stop(&p);
+}
+
 static enum pbft_hello_verdict check_hello(struct pbft_hello_state *last, u64 session, u64 seq)
 {
 	struct pbft_hello m = {
@@ -298,6 +320,7 @@ int main(void)
 	test_create();
 	test_clients();
 	test_hello();
+	test_hello_lookup();
 	test_hello_check();
 	test_refused_hello();
 	test_counters();

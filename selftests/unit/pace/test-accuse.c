@@ -233,6 +233,38 @@ static void test_idle(void)
 	peers_stop(&p);
 }
 
+static void test_rotation(void)
+{
+	start();
+	pbft_accuse(p.core, PBFT_SLOW_REQUESTS, MS);
+	p.core->proposer = 3;
+	pbft_accuse(p.core, PBFT_SLOW_REQUESTS, MS);
+	ok(pbft_accusation_of(p.core, 0)->accused == 3, "a lone accuser turns to the next proposer");
+	accuse(2, MS);
+	p.core->proposer = 1;
+	pbft_accuse(p.core, PBFT_SLOW_REQUESTS, MS);
+	ok(pbft_accusation_of(p.core, 0)->accused == 3, "an accusation that f + 1 share stays");
+	peers_stop(&p);
+}
+
+static void test_many_clients(void)
+{
+	const u32 clients = 1100;
+	u32 timed = 0;
+
+	start();
+	p.core->cfg.clients_max = 1 + clients;
+	for (u32 id = PEERS_CLIENT + 1; id <= PEERS_CLIENT + clients; id++) {
+		pbft_client_add(p.core, id);
+		peers_request(&p, id, 1, 8);
+	}
+	tick_among_live_peers();
+	for (u32 id = PEERS_CLIENT + 1; id <= PEERS_CLIENT + clients; id++)
+		timed += !!pbft_client_owed(p.core, pbft_client_find(p.core, id))->timing.seen;
+	ok(timed == 1024, "one tick times only 1024 waiting clients");
+	peers_stop(&p);
+}
+
 int main(void)
 {
 	test_allowance();
@@ -241,5 +273,7 @@ int main(void)
 	test_machine();
 	test_long_batch();
 	test_idle();
+	test_rotation();
+	test_many_clients();
 	return done_testing();
 }
