@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # Measure how long small requests wait while KEYS keys are deleted, as a range and as a lease. The
 # cluster has four userspace replicas and the defaults of pbftctl init, so Timeout is 1000 ms.
+# KINDS=range or KINDS=lease selects one of the two.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
 # shellcheck source=selftests/user/libjoined.sh
@@ -32,7 +33,7 @@ fill()
 }
 
 fill || exit
-for kind in range lease; do
+for kind in ${KINDS:-range lease}; do
 	cp -a full $kind && sync && cd $kind || exit
 	start_machines
 	result=$(mvcc-bench $kind "$KEYS") || exit
