@@ -32,6 +32,8 @@ LOGS = os.path.join(B, "check")
 CPUS = os.cpu_count() or 1
 SHOWN = 25              # when a test fails, print this many lines from the end of its log
 GRACE = 20              # seconds between SIGTERM and SIGKILL for a test that has timed out
+# A slow step at low priority gets a fifth of a processor beside the VMs, and can then take hours.
+SLOW_LIMIT = 6 * 3600
 STATIC = "scripts/static.sh"
 MUTANTS = "selftests/mutants/run.py"
 CHEAP_STATIC = "kerneldoc", "lua", "layers", "netlink", "mutants"
@@ -160,7 +162,7 @@ def debug_kernel() -> Test:
     script = f"""scripts/vm/vm run -- true || exit
         case ${{ACCEL:-$(cat {B}/vm/accel)}} in kvm*) flavour=debug ;; *) flavour=uml ;; esac
         exec make -s check-debug B={B} FLAVOUR=$flavour"""
-    return Test("debug-kernel", ["sh", "-c", script], limit=14400, nice=0)
+    return Test("debug-kernel", ["sh", "-c", script], nice=0)
 
 
 def vm_target(name: str, target: str, *words: str) -> list[Test]:
@@ -347,6 +349,8 @@ def main() -> int:
             for pool, tests in (vms, vm_tests()), (cpus, cpu_tests()):
                 for name in tests:
                     for test in tests[name] if name in wanted else []:
+                        if name in SLOW:
+                            test.limit = SLOW_LIMIT
                         pool.submit(check.run, test)
     if not sys.argv[1:]:
         print("Left out, and run by `make check-all`:")

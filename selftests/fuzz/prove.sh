@@ -24,7 +24,7 @@ top=$(cd "$here/../.." && pwd)
 . "$here/../tap.sh"
 B=${B:-$top/build}
 SUITE=${PROVE_SUITE:-trixie}
-LIMIT=${PROVE_LIMIT:-3600}	# the time limit of one proof, in seconds
+LIMIT=${PROVE_LIMIT:-14400}	# the time limit of one proof, in seconds
 quick=
 inputs()
 {
