@@ -34,13 +34,13 @@ fill()
 
 fill || exit
 for kind in ${KINDS:-range lease}; do
-	cp -a full $kind && sync && cd $kind || exit
+	cp -a full "$kind" && sync && cd "$kind" || exit
 	start_machines
 	lines=$(wc -l <log.0)
-	result=$(mvcc-bench $kind "$KEYS") || exit
+	result=$(mvcc-bench "$kind" "$KEYS") || exit
 	echo "$kind: $result, $(grep -c 'entered view' log.0) view changes"
 	head -n "$lines" log.0 | sed -n '/entered view/s/^/at the restart: /p'
 	tail -n +$((lines + 1)) log.0 | sed 's/^/during the run: /'
 	stop 0 1 2 3
-	cd .. && rm -r $kind
+	cd .. && rm -r "$kind"
 done
