@@ -289,19 +289,28 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 }
 
 /* A compaction normally keeps what the last revision has deleted, and here no other can follow. */
+/* Put values of @size until the store refuses one. Return the number of keys stored. */
+static u32 fill_with_keys(u32 size)
+{
+	char key[16];
+
+	for (u32 keys = 0;; keys++) {
+		sprintf(key, "%u", keys);
+		if (CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, size }))
+			return keys;
+	}
+}
+
 static void emptied_at_once(u64 limit, u32 size)
 {
 	const struct pbft_slice all = { "", 1 };
 	struct pbft_mvcc_watch *watch;
 	struct watcher w = { 0 };
-	u32 keys = 0;
-	char key[16];
+	u32 keys;
 	u64 seq;
 
 	begin(limit, 3, VOTERS);
-	do
-		sprintf(key, "%u", keys++);
-	while (!CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, size }));
+	keys = 1 + fill_with_keys(size);	/* begin() has put one */
 	idle(100);
 	seq = direct.st->head.seq;
 	idle(100);
@@ -323,13 +332,9 @@ static void emptied_after_a_put(void)
 		{ PBFT_MVCC_PUT, .key = TEXT("cleared") },
 		{ PBFT_MVCC_DELETE, .key = TEXT("0"), .end = TEXT("a") },
 	};
-	u32 keys = 0;
-	char key[16];
 
 	begin(1 << 20, 3, VOTERS);
-	do
-		sprintf(key, "%u", keys++);
-	while (!CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, 20000 }));
+	fill_with_keys(20000);
 	CALL(PBFT_MVCC_TXN, .success = both, .n_success = 2);
 	idle(100);
 	ok(!put_large(200000), "a transaction that puts before it deletes frees a full store too");

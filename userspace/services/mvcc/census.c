@@ -117,8 +117,9 @@ int mvcc_census_take(struct mvcc *m, struct mvcc_range *range, u8 *buf, u64 *key
 }
 
 /*
- * A deletion never rewrites the bounds, which may be long. That work would make its fate depend on
- * whether a count is in progress, even on the count for which its own transaction waits.
+ * A deleted key changes only the small correction record. The main record holds up to four long keys,
+ * and rewriting it for each deleted key could exhaust a transaction's work budget. The transaction
+ * would then fail only while a count is in progress, including the count that it has started itself.
  */
 int mvcc_census_note(struct mvcc *m, struct pbft_slice key, bool created)
 {

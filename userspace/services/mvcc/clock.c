@@ -66,7 +66,7 @@ int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick)
 		err = op->st->apply->batch_ticked ? 0 : mvcc_deletion_continue(&m);
 		op->st->apply->batch_ticked = true;
 		err = err ?: mvcc_expire_leases(&m) ?: mvcc_expire_uploads(&m) ?:
-		      mvcc_census_expire(&m) ?: mvcc_compact_last_deletion(&m) ?:
+		      mvcc_census_expire(&m) ?: mvcc_compact_full_store(&m) ?:
 		      mvcc_purge(&m, PURGE_EVENTS);
 	}
 	return err ?: mvcc_end(&m);

@@ -65,12 +65,11 @@ int mvcc_op_compact(struct mvcc *m, struct mvcc_reader *r)
 }
 
 /*
- * A compaction keeps the versions that its own revision has replaced. If that revision has deleted
- * what fills the store, no write can follow, and the store would stay full. So add a revision whose
- * only event has the empty key, which nobody sees, and compact to that. Any of a revision's events
- * may be such a deletion, so do this once for every full store.
+ * A compaction keeps the versions that its own revision has replaced. If they fill the store, no
+ * write can follow, and the store would stay full. So when a full store is compacted to its last
+ * revision, add a revision whose only event has the empty key, which nobody sees, and compact to that.
  */
-int mvcc_compact_last_deletion(struct mvcc *m)
+int mvcc_compact_full_store(struct mvcc *m)
 {
 	struct mvcc_version old;
 	struct mvcc_event e;

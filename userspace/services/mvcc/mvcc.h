@@ -167,9 +167,9 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op);
 int mvcc_end(struct mvcc *m);
 /* Refuse a request that would add @bytes to a full store. Deletions are never refused. */
 int mvcc_check_space(struct mvcc *m, u64 bytes);
-/* Is there no room for @bytes, or in a small store for a quarter of it? */
+/* Return whether the free space is less than both @bytes and a quarter of the store's limit. */
 bool mvcc_lacks_room(const struct pbft_store *st, u64 bytes);
-/* Is that so for a request of the largest size? */
+/* Return whether the store lacks room for a request of the largest size. */
 bool mvcc_is_full(const struct mvcc *m);
 
 /* ---- limits on work (work.c) ----------------------------------------------------------- */
@@ -463,7 +463,7 @@ void mvcc_compact(struct mvcc *m, u64 revision);
 int mvcc_expire_leases(struct mvcc *m);
 int mvcc_expire_uploads(struct mvcc *m);
 void mvcc_release(struct mvcc *m);
-int mvcc_compact_last_deletion(struct mvcc *m);
+int mvcc_compact_full_store(struct mvcc *m);
 int mvcc_purge(struct mvcc *m, u32 events);
 /*
  * Purge compacted events in proportion to the revisions written since revision @before, so that
