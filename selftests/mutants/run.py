@@ -220,10 +220,13 @@ def claims(kind):
 
 
 def outcome_of(words):
-    """Return the exit status of a test, or None if it does not end, and its output."""
+    """Return the exit status of a test, or None if it does not end, and its output.
+
+    A test that loops is ended by its processor time, so that load cannot make one fail.
+    """
     try:
-        r = subprocess.run(words, capture_output=True, text=True, errors="replace", timeout=120,
-                           check=False)
+        r = subprocess.run(["prlimit", "--cpu=120", *words], capture_output=True, text=True,
+                           errors="replace", timeout=LIMIT, check=False)
     except subprocess.TimeoutExpired:
         return None, ""
     return r.returncode, r.stdout
