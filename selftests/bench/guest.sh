@@ -234,6 +234,7 @@ cluster()
 	esac
 }
 
+# pbftctl wait fails at once if the replica's daemon has not brought it up yet.
 wait_kernel_active()	{ wait_until wait_kernel "$1" --active; }
 
 # workload NAME: set WORK to the options of pbft-bench for this workload

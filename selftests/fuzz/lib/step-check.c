@@ -343,7 +343,7 @@ void step_output(struct step_run *r, const struct pbft_out *out)
 		world_know(&r->w, &out->digest);
 		break;
 	case PBFT_OUT_READ:
-		/* Without a message it asks for a stored result, which needs no ReadOnly. */
+		/* A client's read needs ReadOnly. The lookup of a stored result (no buffer) does not. */
 		fail_unless(r->bound && (r->cfg.read_only || !out->buf), "a READ that nobody can answer");
 		break;
 	case PBFT_OUT_DISCARD:
