@@ -79,6 +79,8 @@ proofs()
 	21 PEER-DATA $ALL 64 0 1
 	22 HELLO $ALL 64 0 1
 	23 HELLO-ACK $ALL 64 0 1
+	24 READ $ALL 64 0 1
+	25 READ-REPLY $ALL 64 0 1
 	26 HEARD $ALL 64 0 1
 	27 PREPARE-EARLY $ALL 64 0 1
 	28 REPORT $ALL 64 0 1
@@ -211,14 +213,23 @@ begin()
 	log=$dir/log.$started "$@" >"$dir/result.$started" &
 }
 
+# specialise SOURCE: print the decoder with each switch on the message type fixed to TYPE, behind an
+# assertion that the two are equal. Otherwise the formula includes the reads of all other types, and
+# its size is quadratic in the number of reads.
+specialise()
+{
+	sed -E 's/^\tswitch \((\w+->type)\)/__CPROVER_assert(\1 == TYPE, "it is TYPE"); switch (TYPE)/' "$1"
+}
+
 # model SOURCE TYPE LEN_MAX N_MAX COUNT_MAX UNWIND [LOOPS]: run CBMC on the decoder in the file
 # SOURCE with these bounds, and write its output to $log
 model()
 {
 	harness=wire beside=
 	[ "$2" != crypt ] || harness=crypt beside=kmod/core/base/wire.c
-	cd "$top" && nice -n 10 timeout --foreground "$LIMIT" "$CBMC" \
-		"$here/proofs/prove-$harness.c" "$1" $beside \
+	cd "$top" && specialise "$1" >"$log.model.c" || return 1
+	nice -n 10 timeout --foreground "$LIMIT" "$CBMC" \
+		"$here/proofs/prove-$harness.c" "$log.model.c" $beside \
 		-DTYPE="$2" -DLEN_MAX="$3" -DN_MAX="$4" -DCOUNT_MAX="$5" --unwind "$6" \
 		${7:+--unwindset "$7"} -Ikmod -Ikmod/core/base -Ikmod/shared \
 		-Iuserspace/include -Iuapi --unwinding-assertions \
@@ -293,5 +304,8 @@ wait
 for i in $(seq "$started"); do
 	relay_tap <"$dir/result.$i"
 done
+sed -nE 's/^\t[A-Z]+\(PBFT_\w+, "([A-Z-]+)".*/\1/p' "$top/kmod/core/base/wire.c" | sort >"$dir/types"
+awk '$1 + 0 { print $2 }' "$dir/proofs" | sort | diff "$dir/types" - >"$dir/missing"
+ok $? "the table has a proof for each message type" "$dir/missing"
 print_plan
 [ "$tap_failed" -eq 0 ]
