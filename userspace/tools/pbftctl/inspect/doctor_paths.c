@@ -63,7 +63,7 @@ __attribute__((format(printf, 3, 4)))
 static void report_silent(struct doctor *d, u32 id, const char *fmt, ...)
 {
 	const struct pbft_health *h = &d->v->health;
-	char how[256], replace[sizeof(REPLACE) + 8] = "";
+	char how[256], replace[sizeof(REPLACE) + 16] = "";
 	va_list ap;
 
 	va_start(ap, fmt);
