@@ -37,6 +37,7 @@ CHUNKS = (250, 750, 4000)   # seeds at one size of cluster before the next size'
 ENOUGH = 100                # seeds for a mutant that another test has caught already
 SHOWN = 4                   # tests named in the table
 LIMIT = 1800                # seconds for one run of the simulator
+TEST_CPU = 120              # seconds of processor time for any other test
 SLOW = "unit-journal-io",   # only if no other test fails
 TESTS = tuple(subprocess.check_output(("make", "-s", "core-units"), cwd=TOP,
                                       text=True).split()) + ("pbft-scenario",)
@@ -121,16 +122,14 @@ def tests(where, programs):
         words = [program]
         if name == "pbft-scenario":
             words.append("selftests/scenarios")
-        try:
-            r = subprocess.run(words, cwd=TOP, capture_output=True, text=True,
-                               timeout=LIMIT if name in SLOW else 120, check=False)
-        except subprocess.TimeoutExpired:
+        status, out = outcome_of(words, LIMIT if name in SLOW else TEST_CPU)
+        if status is None:
             failed.append(name + " (no end)")
             continue
-        bad = re.findall(r"^not ok \d+ (?:- )?(\S+)", r.stdout, flags=re.M)
+        bad = re.findall(r"^not ok \d+ (?:- )?(\S+)", out, flags=re.M)
         if bad and name == "pbft-scenario":
             failed += [os.path.basename(b).replace(".txt", "") for b in bad]
-        elif r.returncode or bad:
+        elif status or bad:
             failed.append(name)
     return failed
 
@@ -219,13 +218,13 @@ def claims(kind):
         yield from ((name, ("pbft-scenario", scenario)) for name in names)
 
 
-def outcome_of(words):
+def outcome_of(words, cpu=TEST_CPU):
     """Return the exit status of a test, or None if it does not end, and its output.
 
     A test that loops is ended by its processor time, so that load cannot make one fail.
     """
     try:
-        r = subprocess.run(["prlimit", "--cpu=120", *words], capture_output=True, text=True,
+        r = subprocess.run(["prlimit", "--cpu=%d" % cpu, *words], capture_output=True, text=True,
                            errors="replace", timeout=LIMIT, check=False)
     except subprocess.TimeoutExpired:
         return None, ""
