@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0
-"""stored.py CAPTURE STATUS hidden|visible: search the demo's packet capture for plaintext records.
+"""stored.py CAPTURE STATUS GENERATED hidden|visible: search the demo's packet capture for plaintext.
 
-STATUS is the dpkg status file whose records the demo has loaded. With `hidden`, the capture must
-contain none of their keys and values. With `visible`, it must contain nearly all; the search misses
-the few that are split across fragments.
+STATUS is the dpkg status file whose records the demo has loaded, and GENERATED is the number of
+values that it has made up. With `hidden`, the capture must contain none of these keys and values.
+With `visible`, it must contain nearly all; the search misses the few that are split across fragments.
 """
 import re
 import sys
@@ -24,13 +24,13 @@ def count(capture: bytes, needles: set[bytes]) -> int:
     return len(found)
 
 
-def main(capture_path: str, status_path: str, expected: str) -> int:
+def main(capture_path: str, status_path: str, generated_count: str, expected: str) -> int:
     capture = Path(capture_path).read_bytes()
     status = Path(status_path).read_bytes()
     records = re.findall(rb"^Package: (\S+)\n(?:.+\n)*?Architecture: (\S+)$", status, re.M)
     keys = {key for key in map(b":".join, records) if len(key) >= SHORTEST}
     values = set(re.findall(rb"^Package: \S+\n\w{4}", status, re.M))
-    generated = {b"value of %d ...." % number for number in range(1, 2001)}
+    generated = {b"value of %d ...." % number for number in range(1, int(generated_count) + 1)}
     assert keys and len(capture) > sum(map(len, keys)), "there is nothing to search"
     good = True
     for what, needles in ("keys", keys), ("records", values), ("generated values", generated):
