@@ -292,13 +292,13 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 /* Put values of @size until the store refuses one. Return the number of keys stored. */
 static u32 fill_with_keys(u32 size)
 {
+	u32 tried = 0;
 	char key[16];
 
-	for (u32 keys = 0;; keys++) {
-		sprintf(key, "%u", keys);
-		if (CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, size }))
-			return keys;
-	}
+	do
+		sprintf(key, "%u", tried++);
+	while (!CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, size }));
+	return tried - 1;
 }
 
 static void emptied_at_once(u64 limit, u32 size)

@@ -82,6 +82,7 @@ static void touch_request(const void *data, u32 len)
 
 static void touch_inner(const struct pbft_wire_id *id, const void *data, u32 len)
 {
+	const bool relay = TYPE == PBFT_RELAY;
 	struct pbft_inner in;
 	u32 count = 0;
 	bool more;
@@ -95,11 +96,11 @@ static void touch_inner(const struct pbft_wire_id *id, const void *data, u32 len
 		touch(in.data, 0, in.len);
 		__CPROVER_assert(in.head.len + pbft_wire_auth_len(in.head.type, id->n) == in.len,
 				 "an inner message has its authenticator");
-		if (TYPE != PBFT_RELAY && in.head.type == PBFT_REQUEST)
+		if (!relay && in.head.type == PBFT_REQUEST)
 			touch_request(in.data, in.head.len);
-		else if (TYPE == PBFT_RELAY && in.head.type == PBFT_VIEW_CHANGE)
+		else if (relay && in.head.type == PBFT_VIEW_CHANGE)
 			touch_vc(in.data, in.head.len);
-		else if (TYPE == PBFT_RELAY && in.head.type == PBFT_NEW_VIEW)
+		else if (relay && in.head.type == PBFT_NEW_VIEW)
 			touch_nv(in.data, id->n);
 		else
 			__CPROVER_assert(0, "only these are carried inside");
