@@ -96,7 +96,7 @@ static void touch_inner(const struct pbft_wire_id *id, const void *data, u32 len
 		touch(in.data, 0, in.len);
 		__CPROVER_assert(in.head.len + pbft_wire_auth_len(in.head.type, id->n) == in.len,
 				 "an inner message has its authenticator");
-		if (!relay && in.head.type == PBFT_REQUEST)
+		if (in.head.type == PBFT_REQUEST)
 			touch_request(in.data, in.head.len);
 		else if (relay && in.head.type == PBFT_VIEW_CHANGE)
 			touch_vc(in.data, in.head.len);
