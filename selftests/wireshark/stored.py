@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0
-"""stored.py CAPTURE STATUS GENERATED hidden|visible: search the demo's packet capture for plaintext.
+"""stored.py CAPTURE STATUS GENERATED hidden|visible: search the demo's capture for plaintext.
 
 STATUS is the dpkg status file whose records the demo has loaded, and GENERATED is the number of
 values that it has made up. With `hidden`, the capture must contain none of these keys and values.
-With `visible`, it must contain nearly all; the search misses the few that are split across fragments.
+With `visible`, it must contain nearly all; the search misses the few that span two fragments.
 """
 import re
 import sys
