@@ -75,6 +75,15 @@ class Builder:
                 self.inputs.add(lib)
                 self.archive.copy(lib, guest_path(where))
 
+    def add_stripped(self, src, dst):
+        """The same without debug information, which would make up half of the archive."""
+        self.add(src, dst)
+        if is_elf(src):
+            with tempfile.NamedTemporaryFile(dir=VM_DIR) as stripped:
+                output_of([tool(self.arch.prefix + "objcopy"), "--strip-debug", src, stripped.name])
+                with open(stripped.name, "rb") as data:
+                    self.archive.file(dst, data.read(), 0o755)
+
     def add_tree(self, src, dst, skip=()):
         for path in files_below(src, skip):
             self.add(path, os.path.join(dst, os.path.relpath(path, src)))
@@ -156,7 +165,7 @@ def build(kernel, wanted):
     for path in glob.glob("/usr/lib/tc/*.dist") + glob.glob("/lib/tc/*.dist"):
         builder.add(path, guest_path(path))
     for path in wanted["ours"]:
-        builder.add(path, "usr/bin/" + os.path.basename(path))
+        builder.add_stripped(path, "usr/bin/" + os.path.basename(path))
     for path in wanted["selftests"]:
         builder.add(path, os.path.relpath(path, TOP))
     # The host's busybox can run here, and has the same applets as that of another architecture.
