@@ -15,10 +15,13 @@ LIB_DIR=$(dirname "$0")/..
 [ -f "$LIB_DIR/lib-clients.sh" ] || LIB_DIR=$LIB_DIR/..
 # shellcheck source-path=SCRIPTDIR source=tap.sh
 . "$LIB_DIR/tap.sh"
+# shellcheck source-path=SCRIPTDIR source=settings.sh
+. "$LIB_DIR/settings.sh"
 NS=pb$$-
 T=$(mktemp -d "${TMPDIR:-/tmp}/pbft-test.XXXXXX") || exit 1
 DEADLINE=${DEADLINE:-120}	# seconds that any step may take on a slow machine
-WAIT_MAX=$((DEADLINE * 5))	# seconds after which a step counts as hung, even on a busy machine
+# The seconds after which a step counts as hung, even on a busy machine.
+WAIT_MAX=${WAIT_MAX:-$((DEADLINE * 5))}
 # The seed of the test's random choices. Set it to replay a run.
 SEED=${SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
 tap_log=$T/check
@@ -245,11 +248,19 @@ make_net()
 }
 
 # make_conf N [Key=Value...]: create the cluster file $CONF and the key directory $KEYS, for
-# replicas 0..N-1 and the clients $CLIENTS. The default Heartbeat is long, so that idle replicas
-# stay at one sequence number long enough to be compared. The default StatusInterval limits the
-# cluster to 1000 STATUS messages a second, because an overloaded emulator that drops some would
-# trigger retransmissions and never catch up.
+# replicas 0..N-1 and the clients $CLIENTS. The cluster has these settings, and otherwise those of
+# pbftctl init.
 make_conf()
+{
+	# shellcheck disable=SC2046 # no setting has a space
+	old_conf "$@" $(other_init_settings "$@")
+}
+
+# old_conf N [Key=Value...]: the same with the defaults of genconf, which the first release has too.
+# The default Heartbeat is long, so that idle replicas stay at one sequence number long enough to be
+# compared. The default StatusInterval limits the cluster to 1000 STATUS messages a second, because
+# an overloaded emulator that drops some would trigger retransmissions and never catch up.
+old_conf()
 {
 	count=$1
 	shift
@@ -313,14 +324,23 @@ kernel_up()
 	in_ns "$id" pbftctl up "$NAME" "$@"
 }
 
-# start_daemon I: start the pbftd of kernel replica I with $PBFTD_OPTIONS, and store its pid in
-# DAEMON_I
+# run_daemon I COMMAND...: start this pbftd command for kernel replica I, and store its pid in
+# DAEMON_I. State format 2 needs the cluster file and the key, which pbft@.service passes too. With
+# format 1 the daemon runs without them, as in the first release.
+run_daemon()
+{
+	daemon_of=$1
+	shift
+	! grep -q '^StateFormat *= *2' "$CONF" || set -- "$@" -c "$CONF" -k "$KEYS/replica-$daemon_of.key"
+	background "pbftd-$NAME-$daemon_of" ip netns exec "$NS$daemon_of" "$@" -i "$NAME"
+	eval "DAEMON_$daemon_of=$PID"
+}
+
+# start_daemon I: start the pbftd of kernel replica I with $PBFTD_OPTIONS
 start_daemon()
 {
 	# shellcheck disable=SC2086 # options without blanks in them
-	background "pbftd-$NAME-$1" ip netns exec "$NS$1" \
-		pbftd -i "$NAME" --db "$T/$NAME-db$1" ${PBFTD_OPTIONS:-}
-	eval "DAEMON_$1=$PID"
+	run_daemon "$1" pbftd --db "$T/$NAME-db$1" ${PBFTD_OPTIONS:-}
 }
 
 # crash I [SIGNAL]: kill the daemon and destroy the instance, without an orderly shutdown

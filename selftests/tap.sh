@@ -6,7 +6,7 @@
 #   tap_log		a file for the output of check's commands, which is then shown only on failure
 #   tap_longest_pause	hundredths of a second, at most 95, to which the pause of within may grow
 
-tap_count=0 tap_failed=0 tap_log='' tap_longest_pause=5
+tap_count=0 tap_failed=0 tap_log='' tap_longest_pause=5 tap_retries=0
 
 # diag TEXT...: print the text as a comment
 diag()
@@ -20,6 +20,8 @@ diag()
 ok()
 {
 	tap_count=$((tap_count + 1))
+	[ $tap_retries -eq 0 ] || printf '# retried %s times: %s\n' $tap_retries "$2"
+	tap_retries=0
 	if [ "$1" -eq 0 ]; then
 		printf 'ok %s - %s\n' $tap_count "$2"
 		return 0
@@ -145,4 +147,23 @@ within()
 		sleep "0.${tap_pause#1}"
 		[ $tap_pause -ge $((100 + tap_longest_pause)) ] || tap_pause=$((tap_pause + 5))
 	done
+}
+
+# retry SECONDS COMMAND...: within, for a command that acts and may fail by chance, rather than one
+# that looks for a condition. The next result says how often it was repeated.
+retry()
+{
+	local tap_seconds="$1" tap_attempts=0 tap_status
+
+	shift
+	within "$tap_seconds" tap_attempt "$@"
+	tap_status=$?
+	tap_retries=$((tap_retries + tap_attempts - 1))
+	return $tap_status
+}
+
+tap_attempt()
+{
+	tap_attempts=$((tap_attempts + 1))
+	"$@"
 }

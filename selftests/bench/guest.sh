@@ -217,7 +217,7 @@ cluster()
 	*" $NAME "*) security='Mac=hmac(sha256) Encrypt=yes' ;;
 	*) security=Mac=$MAC ;;
 	esac
-	make_conf $N $security Heartbeat=600s StatusInterval=2s Timeout=30s $SET
+	old_conf $N $security Heartbeat=600s StatusInterval=2s Timeout=30s $SET
 	[ -z "$ROLES" ] || add_admin
 	case $1 in
 	k) each kernel_null "$2"; each kernel_first ;;

@@ -55,7 +55,7 @@ k create secret generic large --from-file=large >/dev/null
 check "an object of 1 MB comes back intact" large_is_intact
 
 echo "# Asking pbftctl doctor."
-within 120 diagnosed
+retry 120 diagnosed
 grep 'wrong results' findings | sed 's/^/# /'
 check "pbftctl doctor names replica 0, and no other" prints 'Replica 0 returns wrong results' \
 	grep -o 'Replica . returns wrong results' findings
@@ -77,7 +77,7 @@ within 60 gone "$apiserver" && within 60 gone "$gateway"
 start_gateway
 start_apiserver --watch-cache=false --etcd-compaction-interval=3s
 # Retry, because a compaction between two pages of a list makes its continuation token expire.
-check "kube-apiserver without its cache lists all objects in pages" within 300 prints 29 origins
+check "kube-apiserver without its cache lists all objects in pages" retry 300 prints 29 origins
 check "kube-apiserver compacts the history" within 120 compacted
 check "the large object is intact" large_is_intact
 grep -q genuine seen && ! grep -q forgery seen watch apiserver.log

@@ -8,14 +8,6 @@
 
 PBFTD_OPTIONS="--service mvcc"
 
-# Give each daemon its replica's key, which it needs for the requests that advance the lease clock.
-start_daemon()
-{
-	background "pbftd-$NAME-$1" ip netns exec "$NS$1" pbftd -i "$NAME" --db "$T/$NAME-db$1" \
-		-c "$CONF" -k "$KEYS/replica-$1.key" --service mvcc
-	eval "DAEMON_$1=$PID"
-}
-
 watched()
 {
 	grep -q "$1" "$T/watch.log"
@@ -50,7 +42,7 @@ check "a value is stored" kv put a 1
 background watch ip netns exec "${NS}c" pbft-kv -c "$CONF" -k "$KEYS/client-101.key" -t 0 \
 	watch '' --prefix --rev 2
 check "a watch gets the earlier event" wait_until watched '^2.put.a.1$'
-check "an idle watch adds no operation to the log" wait_until polls_outside_the_log
+check "an idle watch adds no operation to the log" retry "$WAIT_MAX" polls_outside_the_log
 check_is "the cache does not answer the polls of a watch" "$(counter 1 reads_cached)" 0
 check_is "a get returns the value, with and without --rev" "$(kv get a --rev 2) $(kv get a)" "1 1"
 check "the key is overwritten" kv put a 2

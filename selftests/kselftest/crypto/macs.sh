@@ -1,13 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# With HMAC-SHA256 instead of the default MAC, kernel and userspace replicas and their client
+# With HMAC-SHA256 and without encryption, kernel and userspace replicas and their client
 # must agree, rotate their keys, and reject a node that uses another MAC.
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname "$0")/../../lib.sh"
 
 make_net 4
 # The timeout is long, so that a slow machine causes no view change.
-make_conf 4 "Mac=hmac(sha256)" CheckpointInterval=16 Window=64 Timeout=60s
+old_conf 4 "Mac=hmac(sha256)" CheckpointInterval=16 Window=64 Timeout=60s
 start_cluster k u k u
 check_is "show prints the MAC of the cluster file" "$(field 0 mac)" "hmac(sha256)"
 client_suite 100

@@ -15,8 +15,7 @@ start_daemon()
 	*) daemon=pbftd ;;
 	esac
 	# shellcheck disable=SC2086 # two words
-	background "pbftd-$1" ip netns exec "$NS$1" $daemon -i "$NAME" --db "$T/$NAME-db$1"
-	eval "DAEMON_$1=$PID"
+	run_daemon "$1" $daemon --db "$T/$NAME-db$1"
 }
 
 need pbft-bench check-history no-memlock

@@ -28,7 +28,7 @@ for id in 0 1 2 3; do
 done
 wait_all wait_active
 singles=0
-check "a message goes to an idle daemon directly, without the work item" wait_until one_by_one
+check "a message goes to an idle daemon directly, without the work item" retry "$WAIT_MAX" one_by_one
 records "$T/one.rec" 1 300
 sed -i "/^[^	]*[05]0	/s/\$/$(head -c 3000 /dev/zero | tr '\0' x)/" "$T/one.rec"
 check "300 records are stored despite slow daemons" kv load "$T/one.rec"

@@ -27,6 +27,15 @@ shows()
 	tr '\n' ';' <"$T/$1.log" | grep -q "$2"
 }
 
+# check_phases TASK: check the logs of the primary and the backup, whose daemons got such a task
+check_phases()
+{
+	check "$NAME: the primary's phases are traced in order" shows "primary-$NAME" \
+		"client 101, operation 1: .* request from 101;.* pre-prepare to 1;.* prepare from .* $1;.* executed;.* reply to 101;\$"
+	check "$NAME: the backup's phases are traced in order" shows "backup-$NAME" \
+		"replica 1;.* pre-prepare from 0;.* $1;.* executed;.* reply to 101;\$"
+}
+
 buffers()
 {
 	find $TRACING/instances -maxdepth 1 -name 'pbftctl-*' | wc -l
@@ -43,9 +52,9 @@ make_net 3
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s
 start_cluster k k k x
 
-tracer primary 0 --client 101
+tracer primary-r 0 --client 101
 primary=$PID
-tracer backup 1 --client 101
+tracer backup-r 1 --client 101
 backup=$PID
 tracer json 0 --client 102 --count 20 --json
 json=$PID
@@ -56,14 +65,11 @@ check "client 101 stores one value" kv_as 101 put alpha one
 for pid in $primary $backup $json; do
 	check "pbftctl trace exits by itself" wait "$pid"
 done
-diag "$(cat "$T/primary.log")"
-check "the primary's phases are traced in order" shows primary \
-	'client 101, operation 1: .* request from 101;.* pre-prepare to 1;.* prepare from .* apply;.* executed;.* reply to 101;$'
-check "the backup's phases are traced in order" shows backup \
-	'replica 1;.* pre-prepare from 0;.* apply;.* executed;.* reply to 101;$'
-check "the trace shows commit votes" shows primary ' commit from [12];'
+diag "$(cat "$T/primary-r.log")"
+# A batch is executed tentatively, unless it is committed before the daemon is ready for it.
+check_phases '\(tentative\|apply\)'
 check_is "the trace has no events of other namespaces" \
-	"$(grep -c ' from 0$\| to 0$' "$T/primary.log")" 0
+	"$(grep -c ' from 0$\| to 0$' "$T/primary-r.log")" 0
 check_is "JSON has each operation once, from its request to its reply" "$(sed -n \
 	's/.*"t":\([0-9]*\),.*"total_ns":\([1-9][0-9]*\),.*"request","from":102.*"ns":\2,"phase":"reply".*/\1/p' \
 	"$T/json.log" | sort -n)" "$(seq 20)"
@@ -82,3 +88,15 @@ check "--client refuses a replica's id" \
 	refused "not a whole number from 64 to" pbftctl trace "$NAME" --client 3
 check_is "formats have numbers for constants, as perf needs them" \
 	"$(cat $TRACING/events/pbft/*/format | grep -c '{ PBFT_')" 0
+
+# Without ReadOnly a batch is executed only when it is committed, so its trace has the commit votes.
+NAME=committed PORT=7001
+make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s ReadOnly=no
+start_cluster k k k x
+tracer primary-committed 0 --client 101
+primary=$PID
+tracer backup-committed 1 --client 101
+check "client 101 stores one value without ReadOnly" kv_as 101 put alpha one
+wait "$primary" "$PID"
+check_phases apply
+check "the trace shows commit votes" shows primary-committed ' commit from [12];'

@@ -55,9 +55,7 @@ daemon_on()
 	mode=checkpoint
 	[ "$1" -lt 2 ] || mode=always
 	mkdir -p "$DISKS/m$1/db"
-	background "pbftd-$NAME-$1" ip netns exec "$NS$1" pbftd -i "$NAME" \
-		--db "$DISKS/m$1/db" --sync $mode --check
-	eval "DAEMON_$1=$PID"
+	run_daemon "$1" pbftd --db "$DISKS/m$1/db" --sync $mode --check
 }
 
 # Simulate the power cut: make all disks fail every write that has not reached them, so that it is

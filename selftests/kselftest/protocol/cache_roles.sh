@@ -36,7 +36,7 @@ check "a client gets a role" submit_change allow app write a assign 101 app
 for read in get range; do
 	check "the cache answers an unrestricted $read" wait_until is_cached kv $read secret
 	check "it answers the role's $read" wait_until is_cached app $read a
-	check "it does not give the role the other result" wait_until is_refused $read secret
+	check "it does not give the role the other result" retry "$WAIT_MAX" is_refused $read secret
 done
 check "the permission is withdrawn" submit_change disallow app a
 wait_until agree head 0 1 2 3 || bail "a replica lags"

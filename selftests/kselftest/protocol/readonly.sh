@@ -35,7 +35,7 @@ for _ in 1 2 3 4 5; do
 	check_is "get returns the value" "$(kv get alpha)" one
 done
 check "kernel replicas have answered read-only requests" [ "$(reads 0 2)" -gt "$before" ]
-check "a read-only request adds no operation to the log" wait_until read_unordered
+check "a read-only request adds no operation to the log" retry "$WAIT_MAX" read_unordered
 client_suite 100
 
 start_bench calm 100-103 -n 400

@@ -11,9 +11,7 @@ SIGNAL=TERM
 
 start_daemon()
 {
-	background "pbftd-$NAME-$1" ip netns exec "$NS$1" \
-		pbftd -i "$NAME" --db "$T/$NAME-db$1" --sync "$SYNC"
-	eval "DAEMON_$1=$PID"
+	run_daemon "$1" pbftd --db "$T/$NAME-db$1" --sync "$SYNC"
 }
 
 # restart_daemons ID...: stop all these daemons, restart them, and wait until each has executed

@@ -47,9 +47,9 @@ seconds=120
 new_cluster Window=32 CheckpointInterval=8
 run_all --genesis
 check "another client reads what was put with --logged" seen
-check "a replica sends LOGGED replies" within 120 logged_sent
+check "a replica sends LOGGED replies" retry 120 logged_sent
 check "pbft-bench --logged: writes and reads are linearizable" linearizable
-check "pbft-bench counts the writes that completed with LOGGED replies" within 120 counted
+check "pbft-bench counts the writes that completed with LOGGED replies" retry 120 counted
 check "cas refuses --logged, because it needs its result" wrong_use kv 100 cas --logged key 8 9
 check "the workload get refuses --logged" wrong_use bench --clients 100 -w get
 
@@ -69,5 +69,5 @@ stop_all
 rm -r db.? j.? status.?
 start_all --service mvcc
 check "mvcc: writes and reads with --logged are linearizable" linearizable
-check "mvcc: writes complete with LOGGED replies" within 120 counted
+check "mvcc: writes complete with LOGGED replies" retry 120 counted
 done_testing

@@ -49,11 +49,11 @@ ok $? "pbftd --dump-records fails on a closed standard output"
 
 silent='no answer in time: no messages from replicas 2 and 3; 3 of 4 are needed'
 # Retry, because on a busy machine the others may not answer within a second.
-within 60 exits 3 "$silent" kv 100 -t 1 put colour blue
+retry 60 exits 3 "$silent" kv 100 -t 1 put colour blue
 ok $? "two replicas are silent: pbft-kv names them"
 printf 'a\t1\n' >table
-within 60 exits 3 "operation 1 of 1: $silent" kv 100 -t 1 -q load table
+retry 60 exits 3 "operation 1 of 1: $silent" kv 100 -t 1 -q load table
 ok $? "two replicas are silent: pbft-kv load names them"
-within 60 exits 3 "client 101: $silent" bench -t 1 >out
+retry 60 exits 3 "client 101: $silent" bench -t 1 >out
 ok $? "two replicas are silent: pbft-bench names them"
 done_testing

@@ -22,7 +22,7 @@ run_line()
 {
 	case $line in
 	# Retry during a view change.
-	'pbftctl cluster'* | 'pbft-kv status') within 120 shows_versions ;;
+	'pbftctl cluster'* | 'pbft-kv status') retry 120 shows_versions ;;
 	'pbftctl doctor'*) typed; grep -q 'Replica 3 .* has been silent' messages ;;
 	'pbft-kv get'*) typed && [ "$(cat messages)" = hello ] && within 120 all_follow ;;
 	*) typed ;;

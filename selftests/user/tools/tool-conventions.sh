@@ -63,9 +63,9 @@ check "pbft-kv accepts a duration in fractional seconds" kv 100 -t 20.5 put firs
 # Succeed if pbft-bench has run for a tenth of a second. Callers retry, because a busy machine may
 # end a run late.
 a_tenth() { bench "$@" >out 2>err && grep -q 'operations in 0.1' out; }
-within 60 a_tenth -s 100ms -t 0.5min
+retry 60 a_tenth -s 100ms -t 0.5min
 ok $? "pbft-bench accepts a duration with a unit"
-within 60 a_tenth -s 0.1 -I 50ms
+retry 60 a_tenth -s 0.1 -I 50ms
 ok $? "pbft-bench accepts a duration in fractional seconds"
 exits 1 . "$bin/pbftctl" wait none --seq 1 --timeout 0.5
 ok $? "pbftctl accepts a duration in fractional seconds"
