@@ -14,9 +14,12 @@
 #               list and mechanism has one place (scripts/one-place.py)
 #   netlink     the module accepts what its netlink specification says
 #   mutants     the patterns in selftests/mutants still match the source that they mutate
+#   clang_link  the module that clang compiles can be linked; this runs only if it is named
 #
-# With CHANGED=1, the checks of single files only examine files that differ from the last
-# commit. The kernel's tools come from Debian's linux-source.
+# A file is not linted again if it has passed with the same contents, includes, linter and
+# configuration (scripts/lint.py), unless ALL=1. With CHANGED=1, the checks of single files only
+# examine files that differ from the last commit. The kernel's tools come from Debian's
+# linux-source.
 
 # shellcheck disable=SC2317,SC2086,SC2048 # called by name; lists of words
 set -u
@@ -53,12 +56,27 @@ usage()
 	sed -n '3,/^$/s/^# \{0,1\}//p' "$0"
 }
 
-# result STATUS NAME LOG: print a TAP result, and on failure the errors and warnings in the file
-# LOG.
-result()
+# lint NAME TITLE TOOL COMMAND [OPTION...]: run scripts/lint.py on the files that standard input
+# names, as the TAP test TITLE, and keep its output in $out/NAME.log. If COMMAND begins with one of
+# our functions, TOOL gets that function's text, and those of the functions that $uses names.
+lint()
 {
-	ok "$1" "$2" ||
-		grep -E 'error|warning|ERROR|WARNING|CHECK|^In |:[0-9]+:' "$3" | head -n 40 | sed 's/^/# /'
+	local log=$out/$1.log functions
+	functions=$(declare -f "${4%% *}" ${uses-})
+	scripts/lint.py "${@:5}" -- "$3 $functions" "$4" >"$log" 2>&1
+	if ok $? "$2"; then
+		tail -n 1 "$log" | sed 's/^/# /'
+	else
+		grep -E 'error|warning|ERROR|WARNING|CHECK|^In |^not ok|:[0-9]+:' "$log" | head -n 40 |
+			sed 's/^/# /'
+		diag "see $log"
+	fi
+}
+
+# versions PACKAGE...: print the installed versions of these Debian packages
+versions()
+{
+	dpkg-query -W -f '${Package} ${Version} ' "$@"
 }
 
 # List the tracked and unignored files. Outside of a usable git tree, list all but build output.
@@ -98,86 +116,117 @@ selftests/bench/(insn|run|benchlib/.*).py
 selftests/(coverage|mutants)/run.py
 selftests/mutants/bugs.py'
 
-# List the files that a check examines.
-files_of()
+python_files()
 {
-	case $1 in
-	style_kernel) sources 'kmod/*.[ch]' 'uapi/*.h' 'scripts/kernels/*.c' ;;
-	style_programs) sources 'userspace/*.[ch]' ;;
-	style_tests) sources 'selftests/*.[ch]' 'scripts/vm/*.c' ;;
-	shell) scripts_of '^#!.*sh$' ;;
-	python) { scripts_of '^#!.*python'; sources '*.py'; } | sort -u | grep -vxE "$old_python" ;;
-	esac
+	{ scripts_of '^#!.*python'; sources '*.py'; } | sort -u | grep -vxE "$old_python"
 }
 
-# no_warnings LOG: fail if the compiler, sparse or modpost printed a warning
-no_warnings()
+# Unpack the kernel's source, and link it to $linux. That is needed only if a file is linted.
+need_linux()
 {
-	! grep -E 'warning:|WARNING:|:[0-9]+: error|\.[ch]:[0-9]+:[0-9]+: ' "$1" |
-		grep -v 'Skipping BTF generation'
+	local source
+	source=$(scripts/kernels/build.sh --source) && ln -sfn "$source" "$linux"
 }
 
-# module NAME DIR [ARG...]: build the module from scratch in $out/DIR, with these arguments for
-# make. The TAP test NAME fails on any warning.
-module()
+# compile DIR ARG... [FILE...]: compile these C files of the module in $out/DIR, with these
+# arguments for Kbuild, and fail on any warning. Without files, build the whole module.
+compile()
 {
-	local name=$1 dir=$2 log=$out/$2.log status
-	shift 2
-	rm -rf "${out:?}/$dir"
-	make -j"$(nproc)" modules B="$out/$dir" "$@" >"$log" 2>&1 && no_warnings "$log" >/dev/null
+	local dir=$out/$1 word kdir=() flags='' objects='' output status
+	for word in "${@:2}"; do
+		case $word in
+		KDIR=*) kdir=("KDIR=$PWD/${word#*=}") ;;
+		*.c) word=${word#kmod/} objects="$objects ${word%.c}.o" ;;
+		*) flags="$flags $word" ;;
+		esac
+	done
+	[ ! -d "$dir" ] || find "$dir" -name '*.o' -delete
+	output=$(make -k -j"$(nproc)" modules B="$dir" "${kdir[@]}" KFLAGS="$flags" \
+		${objects:+KTARGETS="$objects"} 2>&1)
 	status=$?
-	result $status "$name" "$log"
+	echo "$output"
+	! grep -E 'warning:|WARNING:|:[0-9]+: error|\.[ch]:[0-9]+:[0-9]+: ' <<<"$output" |
+		grep -qv 'Skipping BTF generation' && return $status
 }
 
-# prepare TREE [ARG...]: configure a kernel tree in $out/TREE far enough to build modules against
-# it, with these arguments for make
-prepare()
+# Print what the module's objects depend on, apart from their sources and the compiler.
+module_configuration()
 {
-	local tree=$PWD/$out/$1 fragments='common x86' f
-	shift
-	[ ! -e "$tree/pbft-ready" ] || return 0
-	rm -rf "$tree"
-	mkdir -p "$tree"
-	{
-		make -C "$linux" O="$tree" "$@" tinyconfig &&
-		for f in $fragments; do cat "scripts/kernels/$f.config"; done >>"$tree/.config" &&
-		make -C "$linux" O="$tree" "$@" olddefconfig &&
-		make -C "$linux" O="$tree" "$@" -j"$(nproc)" modules_prepare
-	} >"$tree.prepare" 2>&1 && touch "$tree/pbft-ready"
+	scripts/vm/kernel-version
+	cat kmod/Kbuild kmod/compat-probe.sh
 }
 
 w1()
 {
-	module 'the module, W=1 and sparse: no warning' w1 KFLAGS='W=1 C=2'
+	lint w1 'the module, W=1 and sparse: no warning' \
+		"$(versions gcc 'gcc-[0-9]*' sparse; module_configuration)" 'compile w1 W=1 C=2' \
+		--follow .h --batch 0 < <(CHANGED='' sources 'kmod/*.c')
+}
+
+clang_configuration()
+{
+	versions clang 'clang-[0-9]*' 'linux-source-*'
+	cat scripts/kernels/{common,x86}.config
+}
+
+# Configure a kernel tree with clang, far enough to build modules against it.
+need_clang_tree()
+{
+	local tree=$PWD/$out/tree-clang kmake
+	need_linux || return
+	! clang_configuration | cmp -s - "$tree/pbft-ready" || return 0
+	kmake="make -s -C $linux/ O=$tree LLVM=1"
+	rm -rf "$tree" && mkdir -p "$tree" && $kmake tinyconfig &&
+		cat scripts/kernels/{common,x86}.config >>"$tree/.config" && $kmake olddefconfig &&
+		$kmake -j"$(nproc)" modules_prepare || return
+	# Only a full build yields Module.symvers, so use that of Debian's kernel of the same
+	# series.
+	cp "/lib/modules/$(scripts/vm/kernel-version)/build/Module.symvers" "$tree" &&
+		clang_configuration >"$tree/pbft-ready"
+}
+
+# with_clang NAME TITLE OPTION...: lint with the compiler clang
+with_clang()
+{
+	uses=need_clang_tree lint "$1" "$2" "$(clang_configuration; module_configuration)" \
+		"compile $1 KDIR=$out/tree-clang LLVM=1 W=1" --prepare need_clang_tree "${@:3}"
 }
 
 clang()
 {
-	local ver
-	ver=$(scripts/vm/kernel-version) || exit 1
-	prepare tree-clang LLVM=1 || { result 1 'a tree for clang' "$out/tree-clang.prepare"; return; }
-	# Only a full build yields Module.symvers, so use that of Debian's kernel of the same
-	# series.
-	cp "/lib/modules/$ver/build/Module.symvers" "$out/tree-clang/" || exit 1
-	module 'the module, clang: no warning' clang KDIR="$PWD/$out/tree-clang" \
-		KFLAGS='LLVM=1 W=1'
+	with_clang clang 'the module, clang: no warning' --follow .h --batch 0 \
+		< <(CHANGED='' sources 'kmod/*.c')
 }
 
-# style NAME WHAT OPTION...: run checkpatch on the files of the check NAME, with one process for
-# each CPU. WHAT describes the files in the TAP result.
+clang_link()
+{
+	with_clang clang_link 'the module, clang: it links' --together < <(CHANGED='' sources kmod uapi)
+}
+
+# Copy checkpatch without its list of misspellings, which it searches for although it is ignored.
+need_checkpatch()
+{
+	need_linux && mkdir -p "$out/$1" && : >"$out/$1/spelling.txt" &&
+		cp "$linux"/scripts/{checkpatch.pl,const_structs.checkpatch} "$out/$1"
+}
+
+# style NAME WHAT OPTIONS PATTERN...: run checkpatch with these options on the matching files. WHAT
+# describes them in the TAP result.
 style()
 {
-	# Run a copy without the list of misspellings, which is searched for although it is ignored.
-	mkdir -p "$out/$1" && : >"$out/$1/spelling.txt"
-	cp "$linux"/scripts/{checkpatch.pl,const_structs.checkpatch} "$out/$1"
-	files_of "$1" | xargs -r -P "$(nproc)" -n 8 perl "$out/$1/checkpatch.pl" --no-tree --terse \
-		--show-types --no-summary "${@:3}" -f >"$out/$1.log" 2>&1
-	result $? "checkpatch: $2" "$out/$1.log"
+	uses=need_checkpatch lint "$1" "checkpatch: $2" "$(versions 'linux-source-*')" \
+		"perl $out/$1/checkpatch.pl --no-tree --terse --show-types --no-summary $3 -f" \
+		--prepare "need_checkpatch $1" < <(sources "${@:4}")
 }
 
-style_kernel() { style style_kernel 'kernel code, --strict' --strict --ignore "$kernel_ignore"; }
-style_programs() { style style_programs programs --ignore "$program_ignore"; }
-style_tests() { style style_tests tests --ignore "$program_ignore"; }
+style_kernel()
+{
+	style style_kernel 'kernel code, --strict' "--strict --ignore $kernel_ignore" \
+		'kmod/*.[ch]' 'uapi/*.h' 'scripts/kernels/*.c'
+}
+
+style_programs() { style style_programs programs "--ignore $program_ignore" 'userspace/*.[ch]'; }
+style_tests() { style style_tests tests "--ignore $program_ignore" 'selftests/*.[ch]' 'scripts/vm/*.c'; }
 
 checkpatch()
 {
@@ -197,109 +246,102 @@ semantic_patch()
 			echo "error: $1: $(tail -n 1 <<<"$output")"
 	} 3>&1
 }
-export -f semantic_patch
 
-# Run the kernel's semantic patches on the module. Skip the few that need an OCaml compiler; they
-# concern drivers.
+# semantic_patches FILE...: run the kernel's semantic patches on these files. Skip the few that need
+# an OCaml compiler; they concern drivers.
+semantic_patches()
+{
+	local dir=$out/cocci findings
+	rm -rf "$dir" && mkdir "$dir" && cp --parents "$@" "$dir" || return
+	findings=$(grep -l 'virtual report' \
+		"$linux"/scripts/coccinelle/{api,free,iterators,locks,misc,null,tests}/*.cocci |
+		xargs grep -L 'script:ocaml\|initialize:ocaml' |
+		xargs -r -P "$(nproc)" -I '{}' bash -c 'semantic_patch "$@"' sh '{}' "$dir" 2>&1) || return
+	echo "$findings"
+	! grep -q '^error: \|:[0-9]' <<<"$findings"
+}
+
 coccinelle()
 {
-	local dir=$out/cocci log=$out/coccinelle.log status=0 from=$linux/scripts/coccinelle
-	rm -rf "$dir"
-	cp -r kmod "$dir"
-	grep -l 'virtual report' "$from"/{api,free,iterators,locks,misc,null,tests}/*.cocci |
-		xargs grep -L 'script:ocaml\|initialize:ocaml' |
-		xargs -r -P "$(nproc)" -I '{}' bash -c 'semantic_patch "$@"' sh '{}' "$dir" >"$log" 2>&1 ||
-		status=1
-	! grep -q '^error: \|:[0-9]' "$log" || status=1
-	result $status 'coccinelle: the kernel'"'"'s semantic patches find nothing' "$log"
+	uses=semantic_patch lint coccinelle "coccinelle: the kernel's semantic patches find nothing" \
+		"$(versions coccinelle 'linux-source-*')" semantic_patches --batch 0 \
+		--prepare need_linux < <(sources 'kmod/*.[ch]')
+}
+
+kernel_doc()
+{
+	local output
+	output=$(perl "$linux/scripts/kernel-doc" -none -Werror "$@" 2>&1) &&
+		! grep -q 'warning:\|error:' <<<"$output" && return
+	echo "$output"
+	return 1
 }
 
 kerneldoc()
 {
-	local status=0
-	sources 'uapi/*.h' kmod/core/core.h 'userspace/lib*/*.h' 'userspace/include/pbft/*.h' |
-		xargs -r -P "$(nproc)" -n 8 perl "$linux/scripts/kernel-doc" -none -Werror >"$out/kerneldoc.log" 2>&1 || status=1
-	! grep -q 'warning:\|error:' "$out/kerneldoc.log" || status=1
-	result $status 'kernel-doc: no warning' "$out/kerneldoc.log"
+	lint kerneldoc 'kernel-doc: no warning' "$(versions 'linux-source-*')" kernel_doc \
+		--prepare need_linux \
+		< <(sources 'uapi/*.h' kmod/core/core.h 'userspace/lib*/*.h' 'userspace/include/pbft/*.h')
 }
 
 shell()
 {
-	files_of shell | xargs -r -P "$(nproc)" -n 8 shellcheck -x >"$out/shellcheck.log" 2>&1
-	result $? 'shellcheck: all scripts' "$out/shellcheck.log"
+	lint shellcheck 'shellcheck: all scripts' "$(shellcheck --version)" 'shellcheck -x' \
+		--follow .sh < <({ scripts_of '^#!.*sh$'; sources '*.sh'; } | sort -u)
+}
+
+# Check one file at a time, because mypy rejects scripts with the same name. Each process needs its
+# own cache, because mypy can crash on one that is being written.
+type_check()
+{
+	local slot=0
+	until exec 9>"$out/mypy.$slot.lock" && flock -n 9; do slot=$((slot + 1)); done
+	MYPYPATH=userspace/python mypy --strict --ignore-missing-imports --follow-imports=silent \
+		--cache-dir="$out/mypy.$slot" "$1"
 }
 
 python()
 {
-	files_of python >"$out/python"
-	xargs -r flake8 <"$out/python" >"$out/flake8.log" 2>&1
-	result $? 'flake8: Python' "$out/flake8.log"
-	# Check one file at a time, because mypy rejects scripts with the same name. Each
-	# process needs its own cache, because mypy can crash on one that is being written.
-	# shellcheck disable=SC2016 # for the inner shell
-	MYPYPATH=userspace/python xargs -r -P "$(nproc)" -n 1 --process-slot-var=SLOT sh -c \
-		'mypy --strict --ignore-missing-imports --follow-imports=silent --cache-dir="$0.$SLOT" "$1"' \
-		"$out/mypy" <"$out/python" >"$out/mypy.log" 2>&1
-	result $? 'mypy: Python' "$out/mypy.log"
+	lint flake8 'flake8: Python' "$(flake8 --version; cat .flake8)" flake8 --batch 0 \
+		< <(python_files)
+	lint mypy 'mypy: Python' "$(mypy --version; versions python3)" type_check --follow .py \
+		--batch 1 < <(python_files)
 }
 
 lua()
 {
-	sources '*.lua' | xargs -r luacheck --no-color >"$out/luacheck.log" 2>&1
-	result $? 'luacheck: Lua' "$out/luacheck.log"
+	lint luacheck 'luacheck: Lua' "$(luacheck --version)" 'luacheck --no-color' \
+		< <(sources '*.lua')
 }
 
-mutants()
+# whole NAME TITLE COMMAND: a check of the whole tree, whose own source is a part of that
+whole()
 {
-	python3 selftests/mutants/bugs.py >"$out/mutants.log" 2>&1
-	result $? 'mutants: every one can be planted' "$out/mutants.log"
+	lint "$1" "$2" "$(python3 --version)" "$3" --together < <(CHANGED='' sources)
 }
+
+mutants() { whole mutants 'mutants: every one can be planted' 'python3 selftests/mutants/bugs.py'; }
 
 layers()
 {
-	scripts/layers.py >"$out/layers.log" 2>&1
-	result $? 'layers: each directory uses only those below it' "$out/layers.log"
-	python3 -B scripts/one-place.py >"$out/one-place.log" 2>&1
-	result $? 'layers: each list and mechanism has one place' "$out/one-place.log"
+	whole layers 'layers: each directory uses only those below it' scripts/layers.py
+	whole one-place 'layers: each list and mechanism has one place' 'python3 -B scripts/one-place.py'
 }
 
 netlink()
 {
-	scripts/netlink-policy.py --check >"$out/netlink.log" 2>&1
-	result $? 'netlink: policies are as the specification says' "$out/netlink.log"
+	whole netlink 'netlink: policies are as the specification says' 'scripts/netlink-policy.py --check'
 }
 
-# Print the inputs of a check for scripts/once.py.
-inputs()
-{
-	files_of "$1"
-	case $1 in
-	w1 | clang | coccinelle)
-		sources Makefile kmod uapi scripts/kernels
-		dpkg-query -W gcc sparse clang coccinelle 'linux-source-*'
-		scripts/vm/kernel-version
-		;;
-	style_*) dpkg-query -W 'linux-source-*' ;;
-	shell) sources '*.sh' '*shellcheckrc' && shellcheck --version ;;
-	python) sources '*.py' '*flake8' '*.cfg' '*.ini' '*.toml' && dpkg-query -W flake8 mypy ;;
-	*) echo "static.sh: the inputs of $1 are not known" >&2; false ;;
-	esac
-}
-
-if [ "${1-}" = -i ]; then
-	echo scripts/static.sh
-	for check in "${@:2}"; do
-		inputs "$check" || exit 1
-	done
-	exit 0
-fi
-linux=$(scripts/kernels/build.sh --source) || exit 1
-linux=$(cd "$linux" && pwd)
+linux=$out/linux
+export out linux
+export -f need_linux compile clang_configuration versions need_clang_tree need_checkpatch \
+	semantic_patch semantic_patches kernel_doc type_check
 [ "${1-}" != -h ] || { usage; exit 0; }
 for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell python lua layers netlink mutants}; do
 	case $check in
 	w1 | clang | checkpatch | coccinelle | kerneldoc | shell | python | lua | netlink | mutants | \
-		layers | style_kernel | style_programs | style_tests)
+		layers | style_kernel | style_programs | style_tests | clang_link)
 		$check ;;
 	*) usage >&2; exit 2 ;;
 	esac
