@@ -89,13 +89,13 @@ help-all:
 deps:
 	scripts/deps.sh
 
-## check: run the main tests and the linters; STEPS="units sim" selects steps
+## check: run the main tests (15 minutes); STEPS="units sim" selects steps or tests
 check:
 	ALL=$(ALL) scripts/check.py $(STEPS)
 
-## check-all: also run the slow steps; ALL=1 ignores cached passes
+## check-all: run all tests and linters that have not passed yet; ALL=1 repeats those too
 check-all:
-	ALL=$(ALL) scripts/check.py all
+	ALL=$(ALL) scripts/check.py --resume $(or $(STEPS),all)
 
 # bear records only the files that are compiled while it watches, so this builds from scratch.
 .PHONY: compile_commands.json
@@ -128,13 +128,16 @@ wraps = $(B)/obj/$(@F).wraps
 find-wraps = $(CC) -r -nostdlib -o$(wraps).o $(filter %.o %/testing.a,$^) && \
 	nm $(wraps).o | sed -n 's/.* [TW] __wrap_/-Wl,--wrap=/p' >$(wraps) && rm $(wraps).o
 is-test = $(filter %/testing.a,$^)
+# A change of the core relinks some 150 tests, which gold does in less than half of the time.
+test-linker := $(if $(and $(filter file,$(origin CC)),$(wildcard /usr/bin/ld.gold)),-fuse-ld=gold)
+test-options = $(if $(is-test),@$(wraps) $(test-linker))
 
 define prog-rules
 $(1)-lib ?= $$(testing)
 $(B)/bin/$(1): $$(call objects,$$($(1)-src)) $$(filter %.a,$$($(1)-lib))
 	@mkdir -p $$(@D)
 	@$$(if $$(is-test),$$(find-wraps))
-	$$(CC) $$(CFLAGS_ALL) $$(LDFLAGS) -o $$@ $$(filter %.o,$$^) $$($(1)-lib) $$(if $$(is-test),@$$(wraps))
+	$$(CC) $$(CFLAGS_ALL) $$(LDFLAGS) -o $$@ $$(filter %.o,$$^) $$($(1)-lib) $$(test-options)
 userspace: $(B)/bin/$(1)
 endef
 $(foreach p,$(progs),$(eval $(call prog-rules,$(p))))
@@ -164,13 +167,13 @@ sim: $(B)/bin/pbft-sim
 	$< --seeds $(SEEDS) --start $(START) --replicas $(REPLICAS) --jobs $(shell nproc)
 
 # The module is built in a tree of symbolic links, so that the sources stay clean and builds for
-# several kernels can coexist. Dangling links are removed first.
+# several kernels can coexist. Dangling links are removed first. KTARGETS selects single objects.
 ## modules: build pbft.ko for the kernel KVER
 modules:
 	@mkdir -p $(B)/kmod/$(KVER)
 	cp -asuf $(CURDIR)/kmod/. $(B)/kmod/$(KVER)/
 	find $(B)/kmod/$(KVER) -xtype l -delete
-	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER) PBFT_TOP=$(CURDIR) $(KFLAGS) modules
+	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER) PBFT_TOP=$(CURDIR) $(KFLAGS) $(or $(KTARGETS),modules)
 
 VERSION := $(shell sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/shared/release.h)
 PREFIX_SRC ?= /usr/src

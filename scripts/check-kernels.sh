@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# check-kernels.sh [TEST...]: test the module on kernels other than the default one. With -i,
-# print the inputs that the result depends on (scripts/once.py).
+# check-kernels.sh [TEST...]: test the module on kernels other than the default one. With --versions,
+# only print their versions.
 #
 # Builds pbft.ko for the newest kernel series of the distribution's archive, with
 # W=1 and without a warning, and runs a short set of the functional tests in a VM
@@ -11,11 +11,6 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 B=${B:-build}
-inputs=
-if [ "${1-}" = -i ]; then
-	inputs=yes
-	shift
-fi
 tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key encrypt}
 log=$B/check/other-kernels
 . selftests/tap.sh
@@ -91,22 +86,9 @@ run()
 	KVER=$1 HEARTBEAT=${HEARTBEAT-30s} scripts/kselftest.sh $tests
 }
 
-# Print the inputs of this test for scripts/once.py: the kernel versions, and the sources of the
-# tools, the module, the tests and their runner.
-inputs()
-{
-	echo "$kernels"
-	find Makefile kmod uapi userspace scripts/vm selftests/*.sh \
-		scripts/kselftest.sh scripts/check-kernels.sh selftests/kselftest/*/*.[ch] -type f \
-		! -name '*.pyc'
-	for test in $tests; do
-		echo selftests/kselftest/*/"$test.sh"
-	done
-}
-
 choose >"$log/apt" 2>&1 || bail "apt knows of no other kernel (see $log/apt)"
-if [ -n "$inputs" ]; then
-	inputs
+if [ "${1-}" = --versions ]; then
+	echo "$kernels"
 	exit
 fi
 for ver in $kernels; do

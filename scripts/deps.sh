@@ -1,12 +1,16 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# deps.sh [GROUP...]: install the Debian packages this project needs.
+# deps.sh [--versions] [GROUP...]: install the Debian packages this project needs.
 #
 #   build   compiler and libraries for the userspace programs
 #   kmod    kernel headers for the module
 #   vm      QEMU, a kernel image and what goes into a test VM
 #   kernels the source and tools to build debug kernels; see kernels/build.sh
 #   static  the static checkers
+#   fuzz    clang and its sanitizers
+#   model   the model checker spin
+#   redis   what Redis' own tests need
+#   archives LMDB's tools, for the scripts in selftests/released
 #   install what the tests of DKMS and package installation need
 #   deb     the tools that build Debian packages
 #   torture what `make torture` needs
@@ -19,11 +23,11 @@
 #   tracing perf and bpftrace, for check-tracing
 #   docs    Sphinx and mandoc, for htmldocs
 #   editor  bear, for compile_commands.json
-#   check   what `make check` needs, which includes all groups except peers, etcd, profile,
-#           tracing, editor, arm64 and debian13
+#   check   what `make check` needs: build, kmod, vm, torture, and clients for the tests
 #
 # The default groups are build, kmod and vm. The script is quiet, and quick if nothing is
-# missing. Without root it prints the command to run, and fails.
+# missing. Without root it prints the command to run, and fails. With --versions it installs
+# nothing, and prints the versions of the packages that are installed.
 
 set -e
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
@@ -49,19 +53,23 @@ etcd='etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3 pat
 	postgresql openssl curl'
 profile='linux-perf'
 tracing='linux-perf bpftrace'
-# The fuzzers need clang's sanitizers, and the model checker is spin. The tests use g++ for
-# libpbft's headers, zsh for shell completion, Redis and etcd clients for the gateways, tshark for
-# the dissector, nftables for NAT, and curl and the Prometheus client for the metrics.
-check="$build $kmod $vm $static $install $deb $bench $docs $torture libclang-rt-dev spin g++ zsh
-	redis-tools python3-redis libhiredis-dev tshark curl python3-prometheus-client
-	etcd-client python3-etcd3 python3-etcd3gw python3-h2 nftables"
+# The tests use g++ for libpbft's headers, zsh for shell completion, Redis and etcd clients for the
+# gateways, tshark for the dissector, nftables for NAT, curl and the Prometheus client for the
+# metrics, and valgrind to count instructions.
+check="$build $kmod $vm $torture g++ zsh redis-tools python3-redis libhiredis-dev tshark curl
+	openssl python3-prometheus-client python3-yaml etcd-client python3-etcd3 python3-etcd3gw
+	python3-h2 nftables valgrind"
 
 usage()
 {
 	sed -n '3,/^$/s/^# \{0,1\}//p' "$0"
 }
 
-wanted='' kernel='' promtool=''
+wanted='' kernel='' promtool='' versions=''
+if [ "${1-}" = --versions ]; then
+	versions=yes
+	shift
+fi
 [ $# -gt 0 ] || set -- build kmod vm
 for group; do
 	case $group in
@@ -70,6 +78,10 @@ for group; do
 	vm) wanted="$wanted $vm $kmod" kernel=yes ;;
 	kernels) wanted="$wanted $kernels" ;;
 	static) wanted="$wanted $static $kmod" ;;
+	fuzz) wanted="$wanted clang llvm libclang-rt-dev" ;;
+	model) wanted="$wanted spin gcc libc6-dev" ;;
+	redis) wanted="$wanted tcl dpkg-dev" ;;
+	archives) wanted="$wanted lmdb-utils" ;;
 	install) wanted="$wanted $install $kmod" ;;
 	deb) wanted="$wanted $deb" ;;
 	torture) wanted="$wanted $torture" ;;
@@ -91,6 +103,11 @@ done
 if ! command -v dpkg-query >/dev/null; then
 	echo "deps.sh: not a Debian system; install the like of: $wanted" >&2
 	exit 1
+fi
+
+if [ -n "$versions" ]; then
+	# shellcheck disable=SC2086 # a list of packages
+	exec dpkg-query -W $wanted
 fi
 
 # List the missing packages. A virtual package such as pkg-config counts as installed if an

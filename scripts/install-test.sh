@@ -17,14 +17,6 @@ version=$(sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/shared/release.h)
 tap_log=$out/log
 PATH=$PATH:/usr/sbin:/sbin
 
-# Print the inputs of this test for scripts/once.py.
-if [ "${1-}" = -i ]; then
-	find Makefile kmod uapi userspace Documentation/man Documentation/start/install.rst scripts/vm \
-		scripts/packaging scripts/install-test.sh -type f ! -name '*.pyc'
-	echo "$ver"
-	exec dkms --version
-fi
-
 # Run dkms on a system whose files are below $out/root.
 dkms_()
 {

@@ -4,19 +4,23 @@
 #
 # usage: scripts/kselftest.sh [-j] [TEST...]
 #
-# -j distributes the tests over several VMs (scripts/vm/share.py). Their emulated CPUs share one
-# thread, except in the tests that look for races. HEARTBEAT is the interval at which idle
-# replicas commit. KVER selects the kernel, or FLAVOUR one from scripts/kernels; the module must
-# have been built for it. With LEAKS=yes and FLAVOUR=debug, a final test checks for leaks.
+# -j lets scripts/check.py run each test in a VM of its own, several at a time, and prints only
+# their results. HEARTBEAT is the interval at which idle replicas commit. KVER selects the kernel,
+# or FLAVOUR one from scripts/kernels; the module must have been built for it. With LEAKS=yes and
+# FLAVOUR=debug, a final test checks for leaks.
 
 cd "$(dirname "$0")/.." || exit 1
-several=
 if [ "${1-}" = -j ]; then
-	several=yes
 	shift
+	# shellcheck disable=SC2046 # one word a test
+	[ $# -gt 0 ] || set -- $(selftests/run.sh -l)
+	step=kselftest
+	[ -z "${FLAVOUR-}" ] || step=debug-kernel
+	# shellcheck disable=SC2046 # one word a test
+	exec scripts/check.py $(printf "$step-%s " "$@")
 fi
 limit=${KSELFTEST_TIMEOUT:-7000}
-cpus=2 mem=3000 leaks=true each=1800 uml=
+cpus=2 mem=3000 leaks=true each=1800
 # Disable features that no test needs, because they are slow under emulation. Uncleared memory
 # also hides fewer bugs.
 append='init_on_alloc=0 audit=0 lsm=capability transparent_hugepage=never'
@@ -35,7 +39,7 @@ debug)
 	# shellcheck disable=SC2016 # the guest looks
 	most='$(grep -q QEMU /proc/cpuinfo && echo 10)'
 	;;
-uml) cpus=1 uml=--uml skips='no KCOV\|no kprobes\|no tracepoints\|no stacks' ;;
+uml) cpus=1 skips='no KCOV\|no kprobes\|no tracepoints\|no stacks' ;;
 kcsan) skips="$skips\|no kprobes" ;;
 lite) skips='no KCOV' ;;
 esac
@@ -50,15 +54,13 @@ if [ -n "${FLAVOUR-}" ]; then
 	HEARTBEAT=${HEARTBEAT-60s}
 fi
 settings="$settings HEARTBEAT=${HEARTBEAT-3s}"
+# The guest does not inherit the environment, so pass on what selftests/kselftest/README lists.
+for name in SEED DEADLINE WAIT_MAX FUZZ_COUNT TEARDOWNS ROUNDS OPS TRAIT LOOPS RECORDS SAMPLES FIRST \
+	EVERY FLIPS; do
+	! value=$(printenv $name) || settings="$settings $name='$value'"
+done
 # shellcheck disable=SC2046 # one word a test
 [ $# -gt 0 ] || set -- $(selftests/run.sh -l)
-
-if [ -n "$several" ]; then
-	racing='teardown_load daemon_abuse lost_answer overrun nl_fuzz udp_fuzz flood rotate_key viewchange'
-	exec scripts/vm/share.py $uml --smp "$cpus" --mem "$mem" --timeout $((each + 60)) \
-		--lifetime "$limit" --append "$append" --file "$page" --apart "$racing" "$@" -- \
-		sh -c "$settings /selftests/run.sh -t $each \"\$@\"" sh
-fi
 
 # Tracepoints and kprobes patch the kernel's text: see VM_ONE_THREAD in scripts/vm/README.
 patching='' others=''
@@ -80,6 +82,6 @@ in_vm()	# ONE_THREAD TESTS
 			exit \$status"
 }
 
-in_vm '' "$others"
+in_vm "${VM_ONE_THREAD-}" "$others"
 status=$?
 in_vm yes "$patching" && exit $status

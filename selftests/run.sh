@@ -18,16 +18,12 @@ usage()
 	sed -n '3,/^$/s/^# \{0,1\}//p' "$0"
 }
 
-# List the longest tests first, so that they are distributed evenly over several VMs.
-longest=' blackout doctor sizes journal journal_crash teardown_load journal_fault recover_schedule'
-longest="$longest fail_sites malicious recover journal_rot nl_fuzz partition tentative "
 list()
 {
 	for path in "$tests"/*/*.sh; do
-		name=$(basename "$path" .sh)
-		rank=${longest%%" $name "*}
-		echo "${#rank} $name"
-	done | sort -n | cut -d ' ' -f 2
+		path=${path##*/}
+		echo "${path%.sh}"
+	done
 }
 
 while getopts hlt: opt; do

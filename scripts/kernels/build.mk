@@ -9,7 +9,7 @@ debug-version = $(shell scripts/kernels/build.sh --version $(FLAVOUR))
 # default, and none of these kernels applies KCOV, which guides the netlink fuzzer.
 instrumented := UBSAN_SANITIZE=y KCOV_INSTRUMENT=y
 
-.PHONY: debug-kernel debug-modules check-debug
+.PHONY: debug-kernel debug-modules debug-build check-debug
 
 ## debug-kernel: build the debug kernel of FLAVOUR
 debug-kernel:
@@ -23,6 +23,11 @@ debug-modules:
 	$(MAKE) -C $(B)/kernels/$(FLAVOUR) M=$(CURDIR)/$(B)/kmod/$(debug-version)/plant \
 		ARCH=$(karch) $(instrumented) modules
 
+## debug-build: build both, in the flavour that suits this machine
+debug-build:
+	flavour=$$(scripts/kernels/flavour) && $(MAKE) debug-kernel FLAVOUR=$$flavour && \
+		$(MAKE) debug-modules FLAVOUR=$$flavour
+
 ## check-debug: run the kselftests on a debug kernel: FLAVOUR=debug|lite|kcsan|uml
 check-debug:
 	scripts/deps.sh kernels build vm
@@ -31,7 +36,7 @@ check-debug:
 
 .PHONY: static check-kernels check-install
 
-## static: run the linters and static checks; CHECKS selects some (scripts/static.sh)
+## static: lint the files that have not passed yet; CHECKS selects linters (scripts/static.sh)
 static:
 	scripts/deps.sh static build
 	scripts/static.sh $(CHECKS)

@@ -6,7 +6,7 @@
 # the functional tests, all or those named, and the kernel must report nothing. The flavour
 # debug also checks for leaks after the module is unloaded; by default it runs a set of tests
 # that reaches every allocation site. Prints TAP. PLANT=only runs only the first part, and
-# PLANT=no omits it.
+# PLANT=no omits it. KSELFTESTS=no omits the functional tests, except for the check for leaks.
 
 set -u
 cd "$(dirname "$0")/../.." || exit 1
@@ -81,10 +81,8 @@ bad=$tap_failed
 export FLAVOUR=$flavour
 if [ $# -gt 0 ]; then
 	LEAKS=yes scripts/kselftest.sh "$@" || bad=1
-elif [ "$flavour" = uml ]; then
-	scripts/kselftest.sh -j || bad=1
 else
-	scripts/kselftest.sh || bad=1
+	[ "${KSELFTESTS-}" = no ] || scripts/kselftest.sh -j || bad=1
 	[ "$flavour" != debug ] || LEAKS=yes scripts/kselftest.sh config_roundtrip \
 		fail_module fail_sites ipv6 null_service || bad=1
 fi

@@ -1,8 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# test.sh: build, install, use, upgrade, remove and purge the Debian packages. With -i, print
-# the inputs that the result depends on (scripts/once.py). With --cluster, run only the test on four
-# VMs, cluster.py.
+# test.sh: build, install, use, upgrade, remove and purge the Debian packages. With --cluster, run
+# only the test on four VMs, cluster.py.
 #
 # The packages are installed into a freshly bootstrapped Debian, which a VM boots with systemd:
 # see guest/. DKMS builds the module outside the VM, because that would take minutes under
@@ -14,13 +13,6 @@ cd "$(dirname "$0")/../.." || exit 1
 B=${B:-build}
 ver=${KVER:-$(scripts/vm/kernel-version)} || exit 1
 base_packages=systemd-sysv,udev,kmod,gcc,libc6-dev,pkg-config,dkms,python3,linux-headers-$ver
-
-if [ "${1-}" = -i ]; then
-	git ls-files -co --exclude-standard Makefile kmod uapi userspace Documentation/examples \
-		Documentation/start/install.rst scripts/packaging scripts/vm
-	echo "$ver"
-	exit
-fi
 
 out=$PWD/$B/packages
 root=$out/root

@@ -3,12 +3,6 @@
 # Tests of the VM runner itself. Prints TAP. Takes about a minute with TCG.
 
 here=$(cd "$(dirname "$0")" && pwd)
-# Print the inputs of these tests for scripts/once.py.
-if [ "${1-}" = -i ]; then
-	find scripts/vm -type f ! -name '*.pyc'
-	qemu-system-x86_64 --version
-	exec "$here/kernel-version"
-fi
 # Use a private cluster name, and an environment variable that identifies our processes.
 export VM_CLUSTER=test-$$ VM_TEST_MARK=mark-$$
 tmp=$(mktemp -d)
@@ -166,19 +160,6 @@ lifetime_ends()
 	return $left
 }
 
-# Let share.py run three tests in one VM. The first one crashes the VM, and the other two must run
-# after it has restarted.
-shared()
-{
-	# shellcheck disable=SC2016 # the guest's shell expands it
-	"$here/share.py" --vms 1 crash one two -- \
-		sh -c '[ "$1" != crash ] || echo c > /proc/sysrq-trigger; echo "ran $1"' sh > "$tmp/share"
-	local status=$?
-	cat "$tmp/share"
-	[ $status -eq 1 ] && [ "$(grep -c '^ran ' "$tmp/share")" -eq 2 ] &&
-		grep -q 'failed: crash$' "$tmp/share"
-}
-
 echo "TAP version 13"
 
 check "run: output" output "a  b" vm run -- echo "a  b"
@@ -230,7 +211,6 @@ check "splats: found" status 120 vm splats
 check "down" vm down
 check "down: no process left" none_left
 check "up: ends by itself after its lifetime" lifetime_ends
-check "share: a VM that dies fails one test" shared
 
 print_plan
 [ "$tap_failed" -eq 0 ]

@@ -1,9 +1,9 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
 # prove.sh [-q] [TYPE...]: prove with CBMC that the decoder never reads outside a datagram. It
-# covers all message types, or those named (such as RELAY or 14).
+# covers all message types, or those named (such as RELAY or 14). If none is named, it also shows
+# that a proof fails when a check is removed from the decoder.
 #
-#   -i   print the inputs that the result depends on (scripts/once.py), except CBMC's version
 #   -q   skip the three longest proofs: PRE-PREPARE, which is decoded like BATCH; RELAY, whose
 #        inner message is decoded like a separate one; and NEW-VIEW with a check removed
 #
@@ -26,18 +26,10 @@ B=${B:-$top/build}
 SUITE=${PROVE_SUITE:-trixie}
 LIMIT=${PROVE_LIMIT:-14400}	# the time limit of one proof, in seconds
 quick=
-inputs()
-{
-	cd "$top" && echo selftests/fuzz/prove.sh &&
-		gcc -MM -DTYPE=0 -DLEN_MAX=1 -DN_MAX=4 -DCOUNT_MAX=0 -Ikmod -Ikmod/core/base -Iuserspace/include \
-			-Iuapi selftests/fuzz/proofs/prove-wire.c kmod/core/base/wire.c \
-			selftests/fuzz/proofs/prove-crypt.c kmod/shared/crypt.c | tr -s ' \134' '\n'
-}
 
-while getopts hiq opt; do
+while getopts hq opt; do
 	case $opt in
 	h) sed -n '3,/^$/s/^# \{0,1\}//p' "$0"; exit 0 ;;
-	i) inputs; exit ;;
 	q) quick=yes ;;
 	*) sed -n '3,/^$/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 	esac
@@ -276,16 +268,18 @@ planted()
 	ok $? "planted: without the check of $1 a read outside the datagram is found"
 }
 
-begin planted "the shortest datagram" 0 64 4 1 \
-	's/if (len < sizeof(\*h))/if (!h)/'
-begin planted "an operation's length" 1 512 4 1 \
-	's/head->len == sizeof(\*m) + op_len/head->len >= sizeof(*m)/'
-begin planted "a count of digests" 11 4096 4 1 \
-	's/head->len == sizeof(\*m) + count \* sizeof(struct pbft_digest)/head->len > count/'
-begin planted "an encrypted datagram's length" crypt 512 4 1 \
-	's/if (len != plain + PBFT_CRYPT_OVERHEAD)/if (len < plain)/'
-[ -n "$quick" ] || begin planted "a NEW-VIEW's length" 9 2048 4 5 \
-	's/if (len != head->len || /if (/'
+if [ $# -eq 0 ]; then
+	begin planted "the shortest datagram" 0 64 4 1 \
+		's/if (len < sizeof(\*h))/if (!h)/'
+	begin planted "an operation's length" 1 512 4 1 \
+		's/head->len == sizeof(\*m) + op_len/head->len >= sizeof(*m)/'
+	begin planted "a count of digests" 11 4096 4 1 \
+		's/head->len == sizeof(\*m) + count \* sizeof(struct pbft_digest)/head->len > count/'
+	begin planted "an encrypted datagram's length" crypt 512 4 1 \
+		's/if (len != plain + PBFT_CRYPT_OVERHEAD)/if (len < plain)/'
+	[ -n "$quick" ] || begin planted "a NEW-VIEW's length" 9 2048 4 5 \
+		's/if (len != head->len || /if (/'
+fi
 
 proofs >"$dir/proofs"
 while read -r type name len nmax count unwind loops; do

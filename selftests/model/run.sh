@@ -3,7 +3,6 @@
 # run.sh [-l] [NAME...]: check the model of the view change with spin; prints TAP.
 # run.sh -x NAME [FLAG...]: print that test's counterexample step by step.
 # run.sh -t: list the tests.
-# run.sh -i: print the inputs that the result depends on (scripts/once.py).
 #
 # -l adds the searches that take many minutes. SPIN and CC name the tools. LIMIT is the time limit
 # of one search in seconds (default 1800), and MEM its memory limit in megabytes (default 3500).
@@ -177,10 +176,9 @@ show_counterexample()
 long=0
 opt=-O2
 show=
-while getopts hiltx: opt; do
+while getopts hltx: opt; do
 	case $opt in
 	h) sed -n '3,/^$/s/^# \{0,1\}//p' "$0"; exit 0 ;;
-	i) printf '%s\n' selftests/model/run.sh "selftests/model/$model" "$($SPIN -V)"; exit 0 ;;
 	l) long=1 ;;
 	t) long=1; tests | awk -F '|' '{ printf "%-22s %s\n", $1, $4 }'; exit 0 ;;
 	x) show=$OPTARG ;;

@@ -16,7 +16,6 @@ neither, and fails the run. So does a test that fails without any mutant.
 
 --prove prints TAP, and checks that particular tests notice particular mutants: each scenario those
 of its line "# breaks with: NAME...", or each mutant of mvcc.txt or faults/ by the test that it names.
--i prints the inputs of `--prove scenarios` for scripts/once.py.
 """
 import argparse
 import concurrent.futures
@@ -279,11 +278,7 @@ def main():
     p.add_argument("--only", default="")
     p.add_argument("--replicas", default="4,7")
     p.add_argument("--prove", choices=("scenarios", "mvcc", "faults"))
-    p.add_argument("-i", action="store_true")
     args = p.parse_args()
-    if args.i:
-        return subprocess.call("find Makefile kmod/core kmod/shared selftests/sim selftests/scenarios "
-                               "selftests/mutants userspace/include uapi ! -name *.pyc".split())
     if args.prove:
         return prove(args)
     args.replicas = [int(n) for n in args.replicas.split(",")]

@@ -7,6 +7,8 @@ another directory with the programs under test than build/bin.
 """
 import argparse
 import concurrent.futures
+import functools
+import hashlib
 import os
 import random
 import shutil
@@ -19,9 +21,12 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "userspace/python"))
 
 from torturelib import plan, sandbox            # noqa: E402
-from torturelib.common import LAST_RELEASE, RESULTS, TOP  # noqa: E402
+from torturelib.common import BUILD, LAST_RELEASE, LIBRARY, PROGRAMS, RESULTS, TOP  # noqa: E402
 
 OLD_RELEASE = "5934de6"
+UNDER_TEST = "pbftd", "pbftctl", "pbft-kv", "pbft-etcd", "pbft-redis", "pbft-service"
+REPEATED = ("it has failed with the same code, and passes only when repeated; it counts as failed "
+            "until the code changes or its logs are deleted")
 
 
 def positive(text: str) -> int:
@@ -58,30 +63,48 @@ def parse_arguments() -> argparse.Namespace:
 
 def build_release(commit: str) -> Optional[Path]:
     """Build a release, and return the directory of its programs, or None if git lacks it."""
-    tree = RESULTS / f"release-{commit}"
-    if not tree.exists():
-        if subprocess.run(["sh", "-c", f"git -c 'safe.directory=*' cat-file -e {commit}"],
-                          cwd=TOP, capture_output=True, check=False).returncode:
-            return None
-        print(f"# building release {commit}", flush=True)
-        RESULTS.mkdir(parents=True, exist_ok=True)
-        partial = tree.with_suffix(".partial")
-        shutil.rmtree(partial, ignore_errors=True)
-        subprocess.run(["env", "-u", "MAKEFLAGS", f"RELEASE={commit}",
-                        str(TOP / "scripts/first-release"), str(partial), "B=build", "OPT=-O0",
-                        *(f"build/bin/{name}" for name in ("pbftd", "pbftctl", "pbft-service"))],
-                       stdout=sys.stderr, check=True)
-        partial.rename(tree)
+    if subprocess.run(["sh", "-c", f"git -c 'safe.directory=*' cat-file -e {commit}"],
+                      cwd=TOP, capture_output=True, check=False).returncode:
+        return None
+    tree = BUILD / f"release-{commit}"
+    subprocess.run(["env", f"RELEASE={commit}", str(TOP / "scripts/first-release"), str(tree),
+                    "OPT=-O0",
+                    *(f"build/bin/{name}" for name in ("pbftd", "pbftctl", "pbft-service"))],
+                   stdout=sys.stderr, check=True)
     return tree / "build/bin"
+
+
+@functools.cache
+def digest_of_code(kernel: bool) -> str:
+    """Return a digest of what a seed runs: the programs, the module if it is used, and the test."""
+    modules = BUILD.glob("kmod/*/pbft.ko") if kernel else []
+    total = hashlib.sha256()
+    for path in sorted([*(PROGRAMS / name for name in UNDER_TEST), LIBRARY, *modules,
+                        *TOP.glob("userspace/python/pbft/*.py"),
+                        *TOP.glob("selftests/torture/**/*.py"), *TOP.glob("selftests/torture/*.c")]):
+        total.update(path.read_bytes() if path.is_file() else b"")
+    return total.hexdigest()
+
+
+def judge_repetition(seed: int, result: sandbox.Result, kernel: bool) -> sandbox.Result:
+    """Fail a seed that has failed with the same code. The timing of its processes differs from run
+    to run, so a later pass shows only that the fault is rare.
+    """
+    record = RESULTS / f"seed-{seed}" / "code"
+    if result.failure or not record.exists() or record.read_text() != digest_of_code(kernel):
+        return result
+    return result._replace(failure=REPEATED)
 
 
 def report(number: int, seed: int, result: sandbox.Result, kernel: bool) -> None:
     print(f"{'not ok' if result.failure else 'ok'} {number} - seed {seed}: {plan.make(seed)}")
     if result.failure:
         directory = RESULTS / f"seed-{seed}"
-        shutil.rmtree(directory, ignore_errors=True)
-        directory.mkdir(parents=True)
-        (directory / "failure").write_text(result.failure + "\n")
+        if result.failure != REPEATED:
+            shutil.rmtree(directory, ignore_errors=True)
+            directory.mkdir(parents=True)
+            (directory / "failure").write_text(result.failure + "\n")
+            (directory / "code").write_text(digest_of_code(kernel))
         if result.archive:
             subprocess.run(["tar", "-xzmC", directory], input=result.archive, check=True)
         for line in result.failure.splitlines():
@@ -118,13 +141,14 @@ def run_seeds(options: argparse.Namespace, seeds: range) -> bool:
         print(f"# release {LAST_RELEASE} is not available here: no seed upgrades from it")
         skipped.append("upgrade")
     print(f"1..{len(seeds) + options.all_pairs}", flush=True)
+    digest_of_code(options.kernel)      # before a build can replace the programs
     run = sandbox.in_vm if options.kernel else sandbox.in_namespaces
     results = []
     pool = concurrent.futures.ThreadPoolExecutor(options.jobs)
     try:
         running = {pool.submit(run, seed, arguments): seed for seed in seeds}
         for done in concurrent.futures.as_completed(running):
-            results.append(done.result())
+            results.append(judge_repetition(running[done], done.result(), options.kernel))
             report(len(results), running[done], results[-1], options.kernel)
     finally:
         pool.shutdown(cancel_futures=True)

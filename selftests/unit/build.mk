@@ -21,7 +21,11 @@ unit-ctl-src += $(call c-files,userspace/tools/pbftctl)
 unit-redis-resp-src += userspace/gateway/redis/resp.c
 unit-library-lib = $(public)
 
-.PHONY: core-units
+.PHONY: unit-list core-units
+## unit-list: list the unit tests, for scripts/check.py
+unit-list:
+	@echo $(filter unit-%,$(progs))
+
 ## core-units: list the unit tests of the core alone, for the mutant and coverage runners
 core-units:
 	@echo $(filter-out unit-journal-file,$(call unit-name,unit,$(call c-files, \

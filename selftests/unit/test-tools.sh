@@ -1,46 +1,18 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Tests of the test tools: once.py repeats a test when its inputs have changed, corpus.sh adds
-# an input to an archive, and layers.py finds calls to a higher layer. Then two rules of the tree.
+# Tests of the test tools: retry reports its repetitions, corpus.sh adds an input to an archive,
+# and layers.py finds calls to a higher layer. Then three rules of the tree.
 top=$(cd "$(dirname "$0")/../.." && pwd)
 dir=$(mktemp -d) || exit 1
 trap 'rm -rf "$dir"' EXIT
 # shellcheck source=selftests/tap.sh
 . "${0%/*}/../tap.sh"
-unset ALL
-export PASSED="$dir/passed"
 
-# ran NUMBER: call once.py again, and succeed if it has now run the test NUMBER times in total
-ran()
-{
-	"$top/scripts/once.py" name "$dir/test" >"$dir/out"
-	status=$?
-	[ "$(cat "$dir/runs")" = "$1" ]
-}
-
-cat >"$dir/test" <<-END
-	#!/bin/sh
-	[ "\$1" != -i ] || { echo "$dir/input"; exit 0; }
-	echo \$((\$(cat "$dir/runs") + 1)) >"$dir/runs"
-	cat "$dir/input"
-	! grep -q ^not "$dir/input"
-END
-chmod +x "$dir/test"
-echo 0 >"$dir/runs"
-echo 'ok 1 - first' >"$dir/input"
-check "once.py runs a new test" ran 1
-check "once.py does not repeat a test that has passed" ran 1
-check "once.py reports a test that it does not repeat as skipped" \
-	grep -q '^ok 1 .*# SKIP ' "$dir/out"
-ALL=1 "$top/scripts/once.py" name "$dir/test" >/dev/null
-check "once.py repeats a passed test with ALL=1" [ "$(cat "$dir/runs")" = 2 ]
-echo 'not ok 1 - second' >"$dir/input"
-check "once.py repeats a test whose input has changed" ran 3
-check "once.py fails if the test fails" [ "$status" -ne 0 ]
-check "once.py repeats a test that has failed" ran 4
-echo 'ok 1 - third # SKIP no tool' >"$dir/input"
-ran 5
-check "once.py repeats a test that skipped a check" ran 6
+# shellcheck disable=SC2317 # called by retry()
+third_time() { echo >>"$dir/attempts" && [ "$(wc -l <"$dir/attempts")" -ge 3 ]; }
+check_is "a test that retries says so, and the next one does not" \
+	"$(tap_log=$dir/log; check first retry 60 third_time; check second retry 60 true)" \
+	"$(printf '# retried 2 times: first\nok 1 - first\nok 2 - second')"
 
 mkdir -p "$dir/fuzz/corpus" "$dir/fuzz/targets"
 cp "$top/selftests/fuzz/corpus.sh" "$dir/fuzz"
@@ -88,4 +60,17 @@ check_is "make help and make help-all describe each phony target once" \
 check_is "only tap.sh prints test results in shell" \
 	"$(cd "$top" && grep -rlE '^#!.*sh$|shellcheck shell' scripts selftests --exclude-dir=guest |
 		xargs grep -lE "(echo|printf) +['\"]?(not )?ok[ '\"][^>]*$")" selftests/tap.sh
+
+# Print the scripts that neither a makefile nor another script names, and that no runner finds.
+unused_scripts()
+{
+	cd "$top" && grep -rlE '^#!/' scripts selftests --exclude='*.xz' --exclude-dir=debian |
+		grep -vE '^selftests/((user|kselftest)/[^/]*|unit)/[^/]*\.sh$' | while read -r script; do
+		name=${script##*/}
+		case $script in selftests/etcd/*) name=${name%.sh} ;; esac
+		grep -rF -e "$name" Makefile .ci scripts selftests userspace/*/build.mk -I --exclude='README*' |
+			grep -v "^$script:" | grep -qvE '^[^:]*:[[:space:]]*#' || echo "$script"
+	done
+}
+check_is "each script is run by a make target, a step or another script" "$(unused_scripts)" ''
 done_testing

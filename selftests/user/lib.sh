@@ -19,6 +19,8 @@ fi
 
 # shellcheck source=selftests/tap.sh
 . "$USER_TEST/selftests/tap.sh"
+# shellcheck source=selftests/settings.sh
+. "$USER_TEST/selftests/settings.sh"
 bin=$(cd "${PBFT_BIN:-$USER_TEST/build/bin}" && pwd) || exit 1
 # shellcheck disable=SC2034 # for the tests
 wrong_clock=$USER_TEST/build/bin/wrong-clock.so
@@ -48,19 +50,14 @@ gone()
 	case " $pids " in *" $1 "*) ;; *) return 1 ;; esac
 }
 
-# What pbftctl init sets, unlike genconf. tools/init-settings.sh checks that this is complete.
-init_settings='ReadOnly=yes StateFormat=2 Encrypt=yes Mac=hmac(sha256)'
-
 # new_cluster [KEY=VALUE...]: create cluster.conf, and keys/ for four replicas and the clients
 # $client_ids, by default 100 to 103. The cluster has these settings, and otherwise those of pbftctl
 # init. Unlike the one of libjoined.sh, it has no administrators.
 new_cluster()
 {
 	[ $# -gt 0 ] || set -- Window=16 CheckpointInterval=8
-	for s in $init_settings; do
-		case " $*" in *" ${s%=*}="*) ;; *) set -- "$@" "$s" ;; esac
-	done
-	old_cluster "$@"
+	# shellcheck disable=SC2046 # no setting has a space
+	old_cluster "$@" $(other_init_settings "$@")
 }
 
 # old_cluster [KEY=VALUE...]: the same with the defaults of genconf, which the first release has too
@@ -96,15 +93,9 @@ build_release()
 	shift
 	git -c safe.directory='*' -C "$USER_TEST" cat-file -e "$commit:" 2>/dev/null || return
 	old=$USER_TEST/build/release-$commit/build/bin
-	(
-		flock 9
-		tree=${old%/build/bin}
-		[ -x "$old/pbftd" ] || { rm -rf "$tree" && RELEASE=$commit \
-			"$USER_TEST/scripts/first-release" "$tree" OPT=-O0 build/bin/pbftd; } || exit
-		for name; do
-			[ -x "$old/$name" ] || make -s -C "$tree" OPT=-O0 "build/bin/$name" || exit
-		done
-	) 9>"$USER_TEST/build/release-$commit.lock" >make.log 2>&1 ||
+	# shellcheck disable=SC2046 # one word a program
+	RELEASE=$commit "$USER_TEST/scripts/first-release" "${old%/build/bin}" OPT=-O0 \
+		$(printf 'build/bin/%s ' pbftd "$@") >make.log 2>&1 ||
 		bail "release $commit cannot be built: $(tail -n 1 make.log)"
 }
 

@@ -6,6 +6,7 @@ the host, which it traces; a process namespace of their own makes them go when
 the kernel does, however that ends.
 """
 
+import ctypes
 import os
 import subprocess
 import threading
@@ -25,9 +26,9 @@ WRAPPER = 'pipe=$1; shift; eval "\\"\\$@\\" 3>&$pipe $pipe>&-"'
 
 
 def one_cpu():
-    """For a child: kernel and programs take turns, which is twice as fast on one CPU."""
-    cpus = sorted(os.sched_getaffinity(0))
-    os.sched_setaffinity(0, {cpus[os.getpid() % len(cpus)]})
+    """For a child: kernel and programs take turns, which is twice as fast on one CPU. Stay on the
+    one that the scheduler has chosen for this new process, because it is the least busy."""
+    os.sched_setaffinity(0, {ctypes.CDLL(None).sched_getcpu()})
 
 
 def command(kernel, *, initrd, where, mem, append):

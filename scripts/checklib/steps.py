@@ -1,0 +1,245 @@
+# SPDX-License-Identifier: GPL-2.0
+"""The table of steps: the tests of each, when they run, and what they need and read."""
+import dataclasses
+import functools
+import os
+import re
+import subprocess
+from pathlib import Path
+from typing import Callable, NamedTuple
+
+from .runner import CPUS, Test
+
+B = os.environ.get("B", "build")
+
+# The tiers. `make check` runs the first, .ci/run the first two, and `make check-all` all three.
+CHECK, CI, ALL = "check", "ci", "all"
+
+# The files that a step reads, as regular expressions for the beginning of their paths. The runner
+# and the linters do not count, because the command and the packages are recorded separately.
+EVERYTHING = ""
+CODE = (r"Makefile|kmod/|uapi/|userspace/|selftests/|scripts/(?!check\.py|checklib/|lint|static)|"
+        r"Documentation/(examples/|netlink/|operate/by-hand)")
+CORE = (r"Makefile|kmod/(core|shared)/|uapi/|userspace/include/|selftests/(sim|scenarios|mutants)/|"
+        r"selftests/tap")
+DECODERS = r"kmod/(core/base|shared)/|uapi/|userspace/include/|selftests/(fuzz/pro|tap)"
+# These variables of the environment change what a test does.
+ENVIRONMENT = """ACCEL CC CFLAGS DEADLINE ETCD EVERY FIRST FLAVOUR FLIPS FUZZ FUZZ_COUNT HEARTBEAT
+    KERNELS KVER LDFLAGS LOOPS OPS OPT PBFT_BIN PBFT_OLD_BIN RECORDS ROUNDS SAMPLES SEED SEEDS
+    SIM_START TEARDOWNS TESTS TRAIT VM_CPU VM_QEMU""".split()
+
+
+class Cost(NamedTuple):
+    """A row of costs.txt."""
+    seconds: int = 0
+    step: str = "kselftest"
+    racing: bool = False
+
+
+@functools.cache
+def costs() -> dict[str, Cost]:
+    lines = Path(__file__).with_name("costs.txt").read_text("ascii").splitlines()
+    rows = (line.split() for line in lines if line and not line.startswith("#"))
+    return {name: Cost(int(seconds), rest[0] if rest else "kselftest", "racing" in rest)
+            for name, seconds, *rest in rows}
+
+
+def cost(name: str) -> Cost:
+    """Return the row of a test. On the debug kernel, a kselftest has that of Debian's kernel."""
+    return costs().get(re.sub("^debug-kernel-", "kselftest-", name), Cost())
+
+
+@dataclasses.dataclass
+class Step:
+    name: str
+    tier: str
+    summary: str
+    tests: Callable[[], list[Test]]
+    builds: str = "all"     # the make targets that the tests run
+    packages: str = "check"  # groups of scripts/deps.sh
+    inputs: str = CODE
+    versions: str = ""      # a shell command that prints the versions of further inputs
+
+
+def programs(*names: str) -> str:
+    return " ".join(f"{B}/bin/{name}" for name in names)
+
+
+def one(name: str, command: str, tap: bool = True, vm: bool = False) -> Test:
+    """Return a test that is a shell command. If it has VMs, no other test's run beside them."""
+    return Test(name, ["sh", "-c", command], tap=tap, vm=vm, alone=vm)
+
+
+def each(*tests: Test) -> Callable[[], list[Test]]:
+    return lambda: list(tests)
+
+
+def make(target: str) -> str:
+    """Return a command that runs a target. It clears STEPS, which some targets have too."""
+    return f"make -s {target} STEPS= B={B}"
+
+
+def units() -> list[Test]:
+    """Return the unit tests that the Makefile knows, and the shell tests without the module."""
+    listed = subprocess.check_output(["make", "-s", "--no-print-directory", "unit-list"], text=True)
+    found = {name: [programs(name)] for name in sorted(listed.split())}
+    for pattern, kind in ("unit/*.sh", "unit"), ("user/*/*.sh", "user"):
+        for path in sorted(Path("selftests").glob(pattern)):
+            shell = path.read_text("utf-8").partition("\n")[0].lstrip("#!").split()
+            found[f"{kind}-{path.stem}"] = [*shell, str(path)]
+    return [Test(name, command, limit=1800) for name, command in found.items()]
+
+
+def sim() -> list[Test]:
+    """Return the simulator runs: some with fixed seeds, and one with fresh seeds."""
+    seeds = int(os.environ.get("SIM_SEEDS", "600"))
+    run = f"{B}/bin/pbft-sim --jobs {len(CPUS)} --seeds"
+    return [one("sim-fixed", f"{run} {seeds} --start 1", tap=False),
+            one("sim-twice", f"{run} {seeds // 4} --twice", tap=False),
+            one("sim-modes", f"selftests/sim/modes.sh {B}/bin/pbft-sim {seeds // 4 + 1}"),
+            one("sim-drag", f"{B}/bin/pbft-sim-drag"),
+            one("sim-open", f"{B}/bin/pbft-sim-open 1 {seeds // 6 + 1}", tap=False),
+            one("sim-open-byzantine", f"{B}/bin/pbft-sim-open 1 8 --too-many", tap=False),
+            one("sim-fresh", f"{run} {seeds // 2} --start ${{SIM_START:-$(date +%s)}}", tap=False)]
+
+
+def kselftest_names() -> list[str]:
+    return sorted(path.stem for path in Path("selftests/kselftest").glob("*/*.sh"))
+
+
+def kselftest(prefix: str, name: str, environment: str = "") -> Test:
+    """Return a kselftest, in a VM of its own. The emulated CPUs share one thread unless the test
+    looks for races, because each thread would spin while it waits for one that is not running.
+    """
+    racing = cost(f"kselftest-{name}").racing
+    command = f"{environment} VM_ONE_THREAD={'' if racing else 'yes'} scripts/kselftest.sh {name}"
+    return Test(f"{prefix}-{name}", ["sh", "-c", command], vm=True, limit=7200,
+                alone=racing and not environment)
+
+
+def kselftests(step: str) -> Callable[[], list[Test]]:
+    return lambda: [kselftest("kselftest", name) for name in kselftest_names()
+                    if cost(f"kselftest-{name}").step == step]
+
+
+def debug_kernel() -> list[Test]:
+    flavour = "$(scripts/kernels/flavour)"
+    return [one("debug-kernel-detectors", f"KSELFTESTS=no scripts/kernels/check.sh {flavour}",
+                vm=True),
+            *(kselftest("debug-kernel", name, f"FLAVOUR={flavour}") for name in kselftest_names())]
+
+
+def demo(name: str, options: str) -> Test:
+    """Return the short demo, followed by the dissector's test on the traffic that it captures."""
+    capture = f"{B}/check/{name}.pcap"
+    return one(name, f"""scripts/demo --short {options} --capture {capture} &&
+               python3 -B selftests/wireshark/captured.py {capture} 7000""", tap=False, vm=True)
+
+
+def static(*checks: str) -> Test:
+    name = "static-" + checks[0].replace("_", "-") if len(checks) == 1 else "static-rest"
+    return one(name, "scripts/static.sh " + " ".join(checks))
+
+
+def mutants(name: str, kind: str) -> Test:
+    return one(name, f"selftests/mutants/run.py --prove {kind}")
+
+
+def etcd() -> list[Test]:
+    fetch = f"flock {B}/check/fetch.lock sh -c 'scripts/fetch-kubernetes; scripts/fetch-etcd'"
+    run = f"{fetch}; export PBFT_BIN=$(realpath {B}/bin);"
+    return [*(one(f"etcd-{name}", f"{run} selftests/etcd/{name}.sh") for name in
+              ("differential", "go-client", "migrate", "patroni", "kubernetes", "tenants")),
+            one("etcd-differential-3.5",
+                f"{run} ETCD=$PBFT_BIN/../etcd-3.5/etcd selftests/etcd/differential.sh")]
+
+
+STEPS = [
+    Step("build", CHECK, "everything, without a warning", each()),
+    Step("units", CHECK, "unit tests, and tests of the tools", units, "userspace",
+         inputs=EVERYTHING),
+    Step("scenarios", CHECK, "the core, packet by packet",
+         each(one("scenarios", f"{B}/bin/pbft-scenario selftests/scenarios")),
+         programs("pbft-scenario"), "build", CORE),
+    Step("sim", CHECK, "the simulator, with fixed seeds and new ones", sim,
+         programs("pbft-sim", "pbft-sim-drag", "pbft-sim-open"), "build"),
+    Step("bench-insn", CHECK, "the instructions of the hot path",
+         each(one("bench-insn", make("bench-insn"))), programs("bench-insn")),
+    Step("torture", CHECK, "six seeds of make torture",
+         each(one("torture", "selftests/torture/torture.py --start 1 --seeds 6")),
+         "torture-programs", "torture"),
+    Step("kselftest", CHECK, "the module: a test of each of its parts", kselftests("kselftest")),
+
+    Step("kselftest-more", CI, "the other short kselftests", kselftests("kselftest-more")),
+    Step("demo", CI, "make demo, in short", each(demo("demo-short", ""))),
+    Step("docs", CI, "the manual builds without a warning",
+         each(one("docs", make("htmldocs"), tap=False)), "", "docs", EVERYTHING),
+
+    Step("static", ALL, "make static, except for clang and coccinelle",
+         each(*map(static, ("w1", "style_kernel", "style_programs", "style_tests", "shell",
+                            "python")), static("kerneldoc", "lua", "layers", "netlink", "mutants")),
+         "", "build static", EVERYTHING),
+    Step("static-module", ALL, "the module with clang and coccinelle",
+         each(*map(static, ("clang", "clang_link", "coccinelle"))), "", "static", EVERYTHING),
+    Step("coverage", ALL, "the tests reach each line of the core",
+         each(one("coverage", make("coverage"), tap=False)), "", "build fuzz"),
+    Step("fuzz", ALL, "known inputs, then 20 s for each fuzzer",
+         each(one("fuzz", make("fuzz FUZZ_TIME=" + os.environ.get("FUZZ_TIME", "20")))),
+         "fuzz-build", "build fuzz"),
+    Step("scenarios-prove", ALL, "the scenarios notice planted bugs",
+         each(mutants("scenarios-prove", "scenarios")), programs("pbft-scenario"), "build", CORE),
+    Step("mvcc-mutants", ALL, "the tests notice planted bugs in watches and leases",
+         each(mutants("mvcc-mutants", "mvcc")), "userspace", "build"),
+    Step("fault-mutants", ALL, "and in the defences against slow proposers and clients",
+         each(mutants("fault-mutants", "faults")), "userspace", "build"),
+    Step("prove", ALL, "no decoder reads outside a datagram",
+         each(one("prove", "selftests/fuzz/prove.sh")), "", "build", DECODERS),
+    Step("model", ALL, "the model of the view change",
+         each(one("model", "selftests/model/run.sh")), "", "model", "selftests/(model/|tap)"),
+    Step("etcd", ALL, "pbft-etcd with Kubernetes, Patroni and etcd's own tests", etcd, "userspace",
+         "check etcd", CODE + "|Documentation/develop/etcd"),
+    Step("redis", ALL, "pbft-redis with Redis' own tests",
+         each(one("redis", "selftests/redis/upstream.sh")), "userspace", "build redis"),
+    Step("archives", ALL, "the scripts that store a cluster of a new format",
+         each(one("archives", "selftests/released/test-makers.sh")), "userspace", "check archives"),
+    Step("bench-scripts", ALL, "one round of the benchmarks that have no make target",
+         each(one("bench-epoch-pause", "ROUNDS=1 selftests/bench/epoch-pause.sh", tap=False),
+              one("bench-open-share", "selftests/open/share.sh 1", tap=False)), "userspace"),
+    Step("kselftest-long", ALL, "the longest kselftests", kselftests("kselftest-long")),
+    Step("demo-plaintext", ALL, "without encryption, the demo's capture has the stored values",
+         each(demo("demo-plaintext", "--no-compare --plaintext"))),
+    Step("torture-kernel", ALL, "two seeds of make torture with kernel replicas",
+         each(one("torture-kernel", make("torture-kernel START=1"), vm=True))),
+    Step("upgrade", ALL, "four VMs upgrade from the first release",
+         each(one("upgrade", make("check-upgrade"), vm=True))),
+    Step("hibernate", ALL, "a machine hibernates under load",
+         each(one("hibernate", "scripts/hibernate", vm=True))),
+    Step("blackouts", ALL, "four VMs lose power together, three times",
+         each(one("blackouts", "scripts/blackouts --vms --loops 3", tap=False, vm=True))),
+    Step("tracing", ALL, "the manual's examples for perf and bpftrace",
+         each(one("tracing", make("check-tracing"), vm=True)), "all", "check tracing",
+         CODE + "|Documentation/operate/tracing"),
+    Step("vms", ALL, "the VM runner", each(one("vm-runner", "scripts/vm/test.sh", vm=True)),
+         "", "vm", "scripts/vm/|selftests/tap"),
+    Step("installed", ALL, "DKMS, signing, and loading on demand",
+         each(one("installed", "scripts/install-test.sh", vm=True)), "all", "check install",
+         CODE + "|Documentation/(man/|start/install)"),
+    Step("packages", ALL, "the Debian packages with systemd, on one VM and on four",
+         each(one("packages", "scripts/packaging/test.sh", vm=True)), "all", "check install deb",
+         CODE + "|Documentation/(man/|start/install)"),
+    Step("other-kernels", ALL, "Debian's newest kernel",
+         each(one("other-kernels", "scripts/check-kernels.sh", vm=True)),
+         versions="scripts/check-kernels.sh --versions"),
+    Step("arm64", ALL, "a cross build, and a cluster of x86-64 and arm64",
+         each(one("arm64", make("check-arm64"), vm=True)), "all", "check arm64"),
+    Step("debian13", ALL, "the build, some kselftests and the demo on Debian 13",
+         each(one("debian13", make("check-debian13"), vm=True)), "", "debian13"),
+    Step("debug-kernel", ALL, "all kselftests with KASAN and lockdep", debug_kernel,
+         "all debug-build", "check kernels"),
+]
+
+# `make quick` has the tests of these steps that costs.txt lacks, and lints the changed files.
+QUICK_STEPS = "units", "scenarios", "sim", "bench-insn"
+QUICK_ENVIRONMENT = {"SIM_SEEDS": "80", "CHANGED": "1"}
+QUICK_LINT = Step("lint", ALL, "", each(static("checkpatch", "shell", "python", "kerneldoc", "lua",
+                                               "layers", "netlink", "mutants")), "", "static")
