@@ -229,6 +229,12 @@ static int vote(struct pbft_task *t, struct voter *v, u64 now)
 		install_keys(v, now);
 		submit_due(t, v, flags, now);
 	} else {
+		/*
+		 * The other replicas have kept the keys since the vote on the cluster version. Install
+		 * them after a restart too, so that all replicas report the same clients.
+		 */
+		if (r->st->summed)
+			install_keys(v, now);
 		log_pending_size(v, &l, now);
 	}
 	return 0;
