@@ -36,7 +36,7 @@ static void set_key_id(void *msg, u8 key_id)
 	((u8 *)msg)[offsetof(struct pbft_hdr, key_id)] = key_id;	/* @msg may be unaligned */
 }
 
-/* The longest message, with its authentication, that needs no fragments. */
+/* The room in one datagram for a message or a fragment, with its authentication. */
 static u32 datagram_max(const struct pbft_instance *inst)
 {
 	return pbft_datagram_capacity(inst->conf.mtu, inst->conf.self.encrypt);
@@ -133,6 +133,14 @@ static u32 auth_len(const struct pbft_tx *tx, u32 n)
 		return n * PBFT_MAC_LEN;
 	}
 	return 0;
+}
+
+/* Does @tx, whose MACs have @auth bytes, fit into one datagram? Encryption replaces a single MAC. */
+static bool fits_datagram(const struct pbft_instance *inst, const struct pbft_tx *tx, u32 auth)
+{
+	if (tx->auth == PBFT_AUTH_MAC)
+		return tx->buf->len + trailer_len(inst) <= inst->conf.mtu;
+	return tx->buf->len + auth <= datagram_max(inst);
 }
 
 /* ---- sending a message in one datagram ------------------------------------ */
@@ -239,7 +247,7 @@ static struct pbft_buf *whole_message(const struct route *r,
 static bool prepare(const struct route *r, const struct pbft_tx *tx, struct prepared *p)
 {
 	const u32 auth = auth_len(tx, r->nodes->n);
-	const bool fragments = tx->buf->len + auth > datagram_max(r->inst);
+	const bool fragments = !fits_datagram(r->inst, tx, auth);
 	const bool copies = !tx->client && tx->to & (tx->to - 1);
 
 	p->whole = NULL;
@@ -275,7 +283,7 @@ static void send_one(const struct route *r, struct pbft_peer *peer,
 		     const struct pbft_tx *tx, const struct prepared *p, u32 auth)
 {
 	trace_tx(r, peer, tx, auth);
-	if (tx->buf->len + auth <= datagram_max(r->inst))
+	if (fits_datagram(r->inst, tx, auth))
 		send_small(r, peer, tx, p, auth);
 	else if (tx->auth != PBFT_AUTH_MAC || mark_whole(r, peer, p))
 		send_fragments(r, peer, p);
@@ -378,7 +386,7 @@ void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
 	};
 	u32 i;
 
-	if (count == 1 || tx->buf->len + PBFT_MAC_LEN > datagram_max(inst)) {
+	if (count == 1 || !fits_datagram(inst, tx, PBFT_MAC_LEN)) {
 		for (i = 0; i < count; i++)
 			pbft_transmit(inst, sock, nodes, &tx[i]);
 		return;
