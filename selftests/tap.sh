@@ -4,6 +4,7 @@
 #
 # A script may set these variables after it has sourced this file:
 #   tap_log		a file for the output of check's commands, which is then shown only on failure
+#   tap_retries		how often the test has repeated an action, which the next result reports
 #   tap_longest_pause	hundredths of a second, at most 95, to which the pause of within may grow
 
 tap_count=0 tap_failed=0 tap_log='' tap_longest_pause=5 tap_retries=0

@@ -135,7 +135,7 @@ static u32 auth_len(const struct pbft_tx *tx, u32 n)
 	return 0;
 }
 
-/* Does @tx, whose MACs have @auth bytes, fit into one datagram? Encryption replaces a single MAC. */
+/* Does @tx fit one datagram, with @auth bytes of MACs? Encryption replaces a single MAC. */
 static bool fits_datagram(const struct pbft_instance *inst, const struct pbft_tx *tx, u32 auth)
 {
 	if (tx->auth == PBFT_AUTH_MAC)

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2317 # functions are called by name
+# shellcheck shell=sh disable=SC2154,SC2317 # beside lib.sh; functions are called by name
 # SPDX-License-Identifier: GPL-2.0
 # Additions to lib.sh for tests that run the commands of a manual page. SHOW=1 prints their
 # output. Source lib.sh first.
@@ -37,7 +37,7 @@ follow_page()
 		"$3"
 		ok $? "$(printf %s "$line" | tr -d '\134')"
 		[ "$tap_failed${SHOW-}" = 0 ] || sed 's/^/# /' messages
-		[ $tap_failed = 0 ] || break
+		[ "$tap_failed" = 0 ] || break
 	done 3<commands
 	done_testing
 }

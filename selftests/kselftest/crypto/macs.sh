@@ -36,5 +36,24 @@ mac_drops()
 check "a put succeeds although one replica has a different MAC" kv put delta four
 check "the replica with the different MAC drops its peers' messages" wait_until mac_drops 2
 check "a peer drops the messages of the replica with the different MAC" wait_until mac_drops 0
+check "a peer names the different MAC" wait_until shows 0 '2 is rejected: it has Mac = siphash128'
 check_is "a get succeeds although one replica has a different MAC" "$(kv get delta)" four
 check_is "the replica with the different MAC has executed nothing" "$(field 2 last_exec)" 0
+
+# names_key I KEY OTHER: restart replica 2 with this private key, and with a new public key for
+# replica I in its file. doctor must say that I's key differs from the one in the file of OTHER.
+names_key()
+{
+	in_ns 2 pbftctl del "$NAME"
+	sed "s|$(pbftctl pubkey "$KEYS/replica-$1.key")|$(pbftctl pubkey "$T/new.key")|" "$CONF" \
+		>"$T/other.conf"
+	in_ns 2 pbftctl setconf "$NAME" "$T/other.conf" --key "$2" && kernel_up 2 &&
+		wait_until doctor_says "key of replica $1 does not match .* file of replica $3"
+}
+
+doctor_says() { in_ns 0 pbftctl doctor --time 1 | grep -q "$1"; }
+
+pbftctl genkey "$T/new.key" >/dev/null
+check "doctor names a peer whose key does not match" names_key 2 "$T/new.key" 0
+check "doctor names a peer that has a wrong key for this replica" \
+	names_key 0 "$KEYS/replica-2.key" 2

@@ -70,4 +70,4 @@ check "daemon 0 has returned results through the answer ring" field_is 0 daemon_
 check "a daemon with --no-ring does not use the ring" field_is 2 daemon_ring -eq 0
 check "a daemon that cannot lock memory does not use the ring" field_is 3 daemon_ring -eq 0
 check "a daemon that cannot lock memory names RLIMIT_MEMLOCK in its log" \
-	grep "receiving batches by netlink, .*RLIMIT_MEMLOCK" "$T/pbftd-3.log"
+	grep "receiving batches by netlink, .*RLIMIT_MEMLOCK" "$T/pbftd-$NAME-3.log"

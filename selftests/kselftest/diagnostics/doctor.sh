@@ -32,9 +32,16 @@ names()
 	diag "after $(($(now) - began)) ms, $(grep -c '^[a-z]' "$T/doctor.log") found: $(grep -m 1 "$2" "$T/doctor.log")"
 }
 
+# The daemons count lost datagrams for as long as doctor asks without a pause of 1.5 s. So pause, or
+# the losses of an earlier fault would fade only after minutes.
+finds_nothing()
+{
+	doctor 1 || ! sleep 2
+}
+
 healthy()
 {
-	check "doctor finds nothing wrong while no fault is injected" wait_until doctor 1 || exit 1
+	check "doctor finds nothing wrong while no fault is injected" wait_until finds_nothing || exit 1
 }
 
 up_with_file()
@@ -89,7 +96,7 @@ need_module
 need_disks 100
 modprobe dm-delay
 make_net 4
-make_conf 4 CheckpointInterval=8 Window=16 Timeout=4s Heartbeat=1s Epoch=1 Mac=siphash128 Mtu=1400
+make_conf 4 CheckpointInterval=8 Window=16 Timeout=4s Heartbeat=1s Epoch=1 Mtu=1400
 pbftctl genkey "$T/new.key"
 new_key=$(pbftctl pubkey "$T/new.key")
 KINDS="k k u k"
@@ -233,12 +240,12 @@ other_file "doctor reports a different Epoch" \
 other_file "doctor reports a different cluster Id" \
 	"Replica 3 has another cluster Id" 's/^Id = 0x.*/Id = 7/'
 other_file "doctor reports a different Mac" \
-	"Replica 3 has Mac = hmac(sha256), replica 0 has siphash128" 's/^Mac.*/Mac = hmac(sha256)/'
-other_file "doctor reports a peer whose key does not match" \
-	"key of replica 3 does not match .* file of replica 0" \
+	"Replica 3 has Mac = siphash128, replica 0 has hmac(sha256)" 's/^Mac.*/Mac = siphash128/'
+# A report that cannot be decrypted does not say whose key differs. macs.sh has the plaintext case.
+mismatch="Replica 0 refuses the messages of replica 3: a key"
+other_file "doctor reports a peer whose key does not match" "$mismatch" \
 	"s|$(pbftctl pubkey "$KEYS/replica-3.key")|$new_key|" "$T/new.key"
-other_file "doctor reports a peer that has a wrong key for this replica" \
-	"key of replica 0 does not match .* file of replica 3" \
+other_file "doctor reports a peer that has a wrong key for this replica" "$mismatch" \
 	"s|$(pbftctl pubkey "$KEYS/replica-0.key")|$new_key|"
 other_file "doctor reports a different Window" \
 	"Replica 3 has Window = 32, replica 0 has 16" 's/^Window.*/Window = 32/'

@@ -72,7 +72,7 @@ check "the kernel's log reports that messages of the other epoch are dropped" \
 	'epoch mismatch: node 3 has epoch 9, but this replica has epoch 1: its messages are dropped'
 check "replica 3 starts with another Mac" next_one Mac siphash128
 check "log, show and wait of a peer report the different Mac" \
-	names 0 '3 is rejected: it has Mac = siphash128'
+	names 0 '3 has Mac = siphash128, this one hmac(sha256)'
 check "log, show and wait of replica 3 report the different Mac" \
 	names 3 'Mac = hmac(sha256), this one siphash128'
 pbftctl genkey "$T/new.key"

@@ -164,12 +164,15 @@ for at in $(places straight-needle "$T/$NAME-db3/data.mdb"); do
 done
 # Test --check first, because a running daemon would detect and repair the value by itself.
 check "a damaged value: pbftd --check finds it" \
-	refused "a value does not match its digest" refuses_db --check
+	refused "a page does not match its digest" refuses_db --check
 start_daemon 3
 check "a damaged value: a daemon without --check starts" wait_field 3 bound = true
-in_ns 1 ip link set eth0 down
 check_is "a damaged value: the client still reads the correct one" \
 	"$(kv get needle)" "straight-needle-in-the-hay"
+# A result needs three equal replies. With a second faulty replica there may be none, but no wrong one.
+in_ns 1 ip link set eth0 down
+check_is "a damaged value: the client does not accept it when another replica is cut off" \
+	"$(kv -t 5 get needle 2>/dev/null | grep -vx straight-needle-in-the-hay)" ''
 in_ns 1 ip link set eth0 up
 wait_all wait_active
 end "$(daemon_pid 3)"

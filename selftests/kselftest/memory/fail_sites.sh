@@ -10,8 +10,7 @@
 # This many allocations succeed after each failure, so that the cluster can make progress.
 APART=8
 
-# Replicas 1 and 2 have wrong keys for the clients in this range of ids, so no quorum can
-# authenticate their requests.
+# The clients in this range of ids send requests whose MAC only the primary can verify.
 FALSE_FIRST=110
 FALSE_LAST=119
 false_id=$FALSE_LAST
@@ -19,11 +18,7 @@ CLIENTS=100-$FALSE_LAST
 
 set_up()
 {
-	conf=$CONF
-	case $1 in
-	[12]) conf=$T/false.conf ;;
-	esac
-	in_ns "$1" pbftctl setconf "$NAME" "$conf" --key "$KEYS/replica-$1.key"
+	in_ns "$1" pbftctl setconf "$NAME" "$CONF" --key "$KEYS/replica-$1.key"
 }
 
 journal_up()
@@ -210,20 +205,16 @@ recovers()
 	return 1
 }
 
-# Send a put as one of the clients whose key is wrong at replicas 1 and 2. Take the next client each
-# time, because the replicas suspect a client for a long time after one such request. The put's
-# timeout covers several view changes, because only a primary that has the client's correct key
-# proposes the request.
+# Send requests whose MAC is wrong for the backups. Take the next client each time, because the
+# replicas suspect a client for a long time after one such request. The run lasts for several view
+# changes.
 false_client()
 {
 	false_id=$((false_id < FALSE_LAST ? false_id + 1 : FALSE_FIRST))
-	in_ns c pbft-kv -c "$CONF" -i $false_id -k "$KEYS/client-$false_id.key" -q \
-		-t $((DEADLINE / 10)) put false yes
-	# Expect a timeout, or an answer if a quorum formed anyway.
-	case $? in
-	0 | 3) ;;
-	*) return 1 ;;
-	esac
+	background client ip netns exec "${NS}c" faulty-client -c "$CONF" \
+		-k "$KEYS/client-$false_id.key" --service kv --light -s $((DEADLINE / 10)) macs-primary
+	set -- "$PID"
+	wait_until served "$1" && wait "$1"
 }
 
 # probation_failed: succeed if an allocation has failed in pbft_suspect_inherit(), where a replica
@@ -248,18 +239,11 @@ never_failed()
 	diag "$(cat "$T/never")"
 }
 
-need alloc-sites check-history modinfo rmmod pbftctl pbftd pbft-kv pbft-bench
+need alloc-sites check-history modinfo rmmod pbftctl pbftd pbft-kv pbft-bench faulty-client
 need_failsites
 need_module
 make_net 4
 make_conf 4 CheckpointInterval=8 Window=16 Timeout=$((DEADLINE * 10))ms Heartbeat=1s
-pbftctl genkey "$T/false.key"
-# Write the cluster file of replicas 1 and 2, with wrong keys for the clients FALSE_FIRST to
-# FALSE_LAST: the first gets a new key, and each other one its predecessor's key.
-awk -v key="$(pbftctl pubkey "$T/false.key")" -v first=$FALSE_FIRST -v last=$FALSE_LAST '
-	$1 == "Id" { id = $3 }
-	$1 == "PublicKey" && id >= first && id <= last { own = $3; $3 = key; key = own }
-	{ print }' "$CONF" >"$T/false.conf"
 KINDS="k k k k"
 for id in 0 1 2 3; do
 	check "replica $id is configured" set_up $id
@@ -279,7 +263,7 @@ written=0
 check "ordinary writes succeed while allocations fail" all_fail true
 check "large values are stored and read while allocations fail" all_fail large_value
 check "reads and writes stay linearizable while allocations fail" all_fail readers
-check "the cluster serves while allocations fail and two replicas reject a client's MACs" \
+check "the cluster serves while allocations fail and the backups reject a client's MACs" \
 	all_fail false_client
 check "suspecting a client fails for lack of memory" while_failing probation_failed
 check "no replica stops when suspecting a client fails" running 0 1 2 3

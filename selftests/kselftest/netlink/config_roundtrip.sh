@@ -23,7 +23,8 @@ ctl()
 check "setconf creates an instance" kernel_setconf 0
 ctl showconf "$NAME" >"$T/shown.conf"
 check "showconf prints a valid cluster file" pbftctl check "$T/shown.conf"
-canonical "$CONF" >"$T/in"
+# StateFormat concerns only the daemon, so setconf does not pass it to the module.
+canonical "$CONF" | grep -v '^StateFormat=' >"$T/in"
 canonical "$T/shown.conf" >"$T/out"
 # showconf also prints default settings, so only check that each input line is in its output.
 check "showconf prints all settings that setconf was given" \

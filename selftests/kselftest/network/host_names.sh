@@ -29,7 +29,7 @@ nothing_to_sync()
 need_module
 need fake-hosts.so
 make_net 4
-make_conf 4 CheckpointInterval=16 Window=64 Timeout=2s ReadOnly=yes
+make_conf 4 CheckpointInterval=16 Window=64 Timeout=2s
 export FAKE_HOSTS="$T/hosts"
 for id in 0 1 2 3; do
 	sed -i "s/$(address $id):/r$id:/" "$CONF"
@@ -48,7 +48,7 @@ check "the fourth replica joins when its name appears" wait_until \
 
 for id in 0 1 2 3; do move $id $((id + 20)) || bail "replica $id does not move"; done
 check "all four get new addresses, and the cluster serves" kv put second 2
-# Retry, because a quorum can serve the put before replica 0 has resolved all names again.
+# Wait, because a quorum can serve the put before replica 0 has resolved all names again.
 check "the module has the new address" wait_until shows 0 "$(address 21):"
 check "syncconf finds nothing to change" wait_until nothing_to_sync
 

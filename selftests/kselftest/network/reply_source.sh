@@ -44,6 +44,7 @@ suite()
 		END
 	done
 	filter || bail "this kernel has no routing rules"
+	PBFTD_OPTIONS="--listen $1"
 	for_kind k kernel_setconf --listen "$1"
 	for_kind k kernel_up --genesis
 	for_kind k start_daemon

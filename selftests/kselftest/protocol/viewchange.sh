@@ -28,11 +28,11 @@ check "the former primary catches up" agree head 0 1 2 3
 
 find_primary 2
 primary=$PRIMARY view=$VIEW
-start_load two 102 300
+start_long_load two 102 300
 check "a second load is under way" wait_until acked_reach two 30
 in_ns "$primary" ip link set eth0 down
 other=$(((primary + 1) % 4))
 check "a backup enters a later view when the next primary is cut off" \
 	wait_view "$other" $((view + 1))
-check "the load ends without an error" wait_load
+check "the load ends without an error" end_long_load two
 check "all records survive the second view change" kv_as 101 verify "$T/two.rec"

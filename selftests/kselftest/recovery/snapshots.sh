@@ -39,13 +39,14 @@ lose_database()
 	wait_field 3 bound = true
 }
 
-# Set HEAD to the sequence number of the last executed batch, and succeed if it lies between two
-# checkpoints. Otherwise order one more batch and fail, so that wait_until tries again. The test
-# cannot predict HEAD, because the number of batches that a load takes varies between runs.
+# Set HEAD to the sequence number of the last executed batch, and succeed if it lies shortly after a
+# checkpoint, so that the votes of restarted daemons do not reach the next one. Otherwise order one
+# more batch and fail, so that wait_until tries again. The test cannot predict HEAD, because the
+# number of batches that a load takes varies between runs.
 between_checkpoints()
 {
 	HEAD=$(field 0 last_exec)
-	[ $((HEAD % 16)) -eq 0 ] || return 0
+	case $((HEAD % 16)) in [1-4]) return 0 ;; esac
 	kv put filler "$HEAD" && agree head 0 1 2 3
 	return 1
 }
@@ -59,7 +60,8 @@ survives()
 	check "$1: three daemons restart" restart_daemons 0 1 2
 	check "$1: the fourth daemon restarts without its database" lose_database
 	check "$1: the fourth replica fetches the state and catches up" agree head 0 1 2 3
-	check_is "$1: no batch was ordered during the state transfer" "$(field 0 last_exec)" "$HEAD"
+	check_is "$1: no checkpoint was made during the state transfer" \
+		$(($(field 0 last_exec) / 16)) $((HEAD / 16))
 }
 
 make_net 4

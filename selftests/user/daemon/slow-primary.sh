@@ -66,6 +66,7 @@ replace_slow()
 		within $((20 + 4 * timeout)) is_replaced && within 10 is_reported &&
 			within 20 doctor_reports && return
 		inject "$slow"
+		tap_retries=$((tap_retries + 1))
 	done
 	return 1
 }

@@ -113,7 +113,7 @@ fi
 # ---- a path that drops large datagrams, and a slow one
 
 stop 3
-with_fault mtu:1300 run 3
+with_fault mtu:1399 run 3	# one byte less than Mtu
 check "doctor reports a path that drops large datagrams" finds 0 large 'change set Mtu=BYTES'
 check "the advised change is accepted" follow_change s/BYTES/1200/
 check "the lower Mtu cures that" cured 0 large
@@ -155,8 +155,8 @@ stop 3
 run 3
 votes 3
 look=2
-check "doctor reports that the views change" within 120 changes_views
+check "doctor reports that the views change" retry 120 changes_views
 only views
 check "the advised change is accepted" follow_change s/TIME/8s/
-check "the longer Timeout cures that" within 120 keeps_view
+check "the longer Timeout cures that" retry 120 keeps_view
 done_testing
