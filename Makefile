@@ -91,11 +91,11 @@ deps:
 
 ## check: run the main tests (15 minutes); STEPS="units sim" selects steps or tests
 check:
-	ALL=$(ALL) scripts/check.py $(STEPS)
+	ALL=$(ALL) exec scripts/check.py $(STEPS)
 
 ## check-all: run all tests and linters that have not passed yet; ALL=1 repeats those too
 check-all:
-	ALL=$(ALL) scripts/check.py --resume $(or $(STEPS),all)
+	ALL=$(ALL) exec scripts/check.py --resume $(or $(STEPS),all)
 
 # bear records only the files that are compiled while it watches, so this builds from scratch.
 .PHONY: compile_commands.json

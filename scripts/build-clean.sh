@@ -9,6 +9,13 @@ log=$B/check/build-output.log
 mkdir -p "$B/check"
 export WERROR=1
 make -s strict B="$B"
+# make does not notice another compiler or other flags.
+recipe=$({ "${CC:-gcc}" --version; echo "${OPT-}/${CFLAGS-}/${LDFLAGS-}"
+	cat Makefile {userspace,selftests}/*/build.mk; } | sha256sum)
+[ "$(cat "$B/recipe" 2>/dev/null)" = "$recipe" ] || rm -rf "$B"/{obj,pic,fuzz/obj}
+echo "$recipe" >"$B/recipe"
+# Make modpost run, and repeat its warnings.
+rm -f "$B"/kmod/*/Module.symvers
 make -j"$(nproc)" "${@:-all}" B="$B" >"$log" 2>&1 || { tail -n 40 "$log"; exit 1; }
 # Ignore the warning about pahole: only BTF needs it, and the module works without BTF.
 if grep -E 'warning:|WARNING: modpost|\.(c|h):[0-9]+:[0-9]+: error' "$log"; then

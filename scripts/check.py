@@ -13,15 +13,16 @@ A word is the name of a step or of a single test, or one of these:
   list    print the steps, and run nothing
 
 With --resume, a test that has passed with the same inputs is reported as cached, unless ALL=1 is in
-the environment. Each test's output goes to build/check/TEST.log, and its times to times.txt there.
-TAP lines are counted; a test that prints none counts as one. The last line of the output is
-"N passed, N failed, N skipped".
+the environment. Each test's output goes to build/check/TEST.log, and its times are appended to
+times.txt there. TAP lines are counted; a test that prints none counts as one. The last line of the
+output is "N passed, N failed, N skipped".
 """
 import dataclasses
 import functools
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -95,18 +96,20 @@ class Check:
         return not self.report.total.failed and not self.runner.interrupted
 
     def is_cached(self, test: Test, key: str) -> bool:
-        """Report the test as cached, if it need not run again. One that was skipped as a whole
+        """Report the test as cached, if it need not run again. One that has skipped a check
         must, because what it lacked may have arrived.
         """
         known = memory.recall(key) if self.resume else None
         result = Result(**json.loads(known or "{}"))
-        if result.failed or not result.passed:
+        if result.failed or not result.passed or (result.skips and not test.final_skips):
             return False
         self.report.cached(test.name, result)
         return True
 
     def run(self, selection: Selection) -> None:
-        if not self.prepare("deps", "scripts/deps.sh", [step.packages for step, _ in selection]):
+        # On other systems than Debian, the user has to provide the packages.
+        packages = [step.packages for step, _ in selection if shutil.which("dpkg-query")]
+        if not self.prepare("deps", "scripts/deps.sh", packages):
             return
         due: dict[str, tuple[Step, Test, str]] = {}
         for step, tests in selection:

@@ -23,7 +23,8 @@
 #   tracing perf and bpftrace, for check-tracing
 #   docs    Sphinx and mandoc, for htmldocs
 #   editor  bear, for compile_commands.json
-#   check   what `make check` needs: build, kmod, vm, torture, and clients for the tests
+#   units   what the tests without the module need: torture, and clients for the gateways
+#   check   what `make check` needs: units, kmod and vm
 #
 # The default groups are build, kmod and vm. The script is quiet, and quick if nothing is
 # missing. Without root it prints the command to run, and fails. With --versions it installs
@@ -56,9 +57,9 @@ tracing='linux-perf bpftrace'
 # The tests use g++ for libpbft's headers, zsh for shell completion, Redis and etcd clients for the
 # gateways, tshark for the dissector, nftables for NAT, curl and the Prometheus client for the
 # metrics, and valgrind to count instructions.
-check="$build $kmod $vm $torture g++ zsh redis-tools python3-redis libhiredis-dev tshark curl
-	openssl python3-prometheus-client python3-yaml etcd-client python3-etcd3 python3-etcd3gw
-	python3-h2 nftables valgrind"
+units="$torture g++ zsh redis-tools python3-redis libhiredis-dev tshark curl openssl procps xz-utils
+	python3-prometheus-client python3-yaml etcd-client python3-etcd3 python3-etcd3gw python3-h2
+	nftables valgrind"
 
 usage()
 {
@@ -78,7 +79,7 @@ for group; do
 	vm) wanted="$wanted $vm $kmod" kernel=yes ;;
 	kernels) wanted="$wanted $kernels" ;;
 	static) wanted="$wanted $static $kmod" ;;
-	fuzz) wanted="$wanted clang llvm libclang-rt-dev" ;;
+	fuzz) wanted="$wanted clang llvm libclang-rt-dev python3 xz-utils" ;;
 	model) wanted="$wanted spin gcc libc6-dev" ;;
 	redis) wanted="$wanted tcl dpkg-dev" ;;
 	archives) wanted="$wanted lmdb-utils" ;;
@@ -94,7 +95,8 @@ for group; do
 	tracing) wanted="$wanted $tracing" ;;
 	docs) wanted="$wanted $docs" ;;
 	editor) wanted="$wanted bear" ;;
-	check) wanted="$wanted $check" kernel=yes promtool=yes ;;
+	units) wanted="$wanted $units" promtool=yes ;;
+	check) wanted="$wanted $units $kmod $vm" kernel=yes promtool=yes ;;
 	-h | --help) usage; exit 0 ;;
 	*) usage >&2; exit 2 ;;
 	esac

@@ -101,6 +101,12 @@ sources()
 	done
 }
 
+# configuration PATTERN...: print those of a linter's configuration files that exist
+configuration()
+{
+	CHANGED='' sources "$@" | xargs -r cat
+}
+
 # Files whose first line matches a regular expression
 scripts_of()
 {
@@ -154,13 +160,14 @@ module_configuration()
 {
 	scripts/vm/kernel-version
 	cat kmod/Kbuild kmod/compat-probe.sh
+	sed -n '/^modules:/,/^$/p' Makefile
 }
 
 w1()
 {
 	lint w1 'the module, W=1 and sparse: no warning' \
 		"$(versions gcc 'gcc-[0-9]*' sparse; module_configuration)" 'compile w1 W=1 C=2' \
-		--follow .h --batch 0 < <(CHANGED='' sources 'kmod/*.c')
+		--follow .h --batch 0 < <(sources 'kmod/*.c')
 }
 
 clang_configuration()
@@ -176,8 +183,9 @@ need_clang_tree()
 	need_linux || return
 	! clang_configuration | cmp -s - "$tree/pbft-ready" || return 0
 	kmake="make -s -C $linux/ O=$tree LLVM=1"
-	rm -rf "$tree" && mkdir -p "$tree" && $kmake tinyconfig &&
-		cat scripts/kernels/{common,x86}.config >>"$tree/.config" && $kmake olddefconfig &&
+	rm -rf "$tree" && mkdir -p "$tree" && $kmake tinyconfig >/dev/null &&
+		cat scripts/kernels/{common,x86}.config >>"$tree/.config" &&
+		$kmake olddefconfig >/dev/null 2>&1 &&
 		$kmake -j"$(nproc)" modules_prepare || return
 	# Only a full build yields Module.symvers, so use that of Debian's kernel of the same
 	# series.
@@ -195,7 +203,7 @@ with_clang()
 clang()
 {
 	with_clang clang 'the module, clang: no warning' --follow .h --batch 0 \
-		< <(CHANGED='' sources 'kmod/*.c')
+		< <(sources 'kmod/*.c')
 }
 
 clang_link()
@@ -286,8 +294,8 @@ kerneldoc()
 
 shell()
 {
-	lint shellcheck 'shellcheck: all scripts' "$(shellcheck --version)" 'shellcheck -x' \
-		--follow .sh < <({ scripts_of '^#!.*sh$'; sources '*.sh'; } | sort -u)
+	lint shellcheck 'shellcheck: all scripts' "$(shellcheck --version; configuration '*shellcheckrc')" \
+		'shellcheck -x' --follow .sh < <({ scripts_of '^#!.*sh$'; sources '*.sh'; } | sort -u)
 }
 
 # Check one file at a time, because mypy rejects scripts with the same name. Each process needs its
@@ -302,10 +310,10 @@ type_check()
 
 python()
 {
-	lint flake8 'flake8: Python' "$(flake8 --version; cat .flake8)" flake8 --batch 0 \
-		< <(python_files)
-	lint mypy 'mypy: Python' "$(mypy --version; versions python3)" type_check --follow .py \
-		--batch 1 < <(python_files)
+	lint flake8 'flake8: Python' "$(flake8 --version; configuration .flake8 setup.cfg tox.ini)" \
+		flake8 --batch 0 < <(python_files)
+	lint mypy 'mypy: Python' "$(mypy --version; configuration '*mypy.ini' setup.cfg pyproject.toml)" \
+		type_check --follow .py --batch 1 < <(python_files)
 }
 
 lua()

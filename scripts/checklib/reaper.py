@@ -3,7 +3,8 @@
 
 A parent is charged only the processor time of the children that it has waited for. This program
 adopts the command's orphans, such as daemons and VMs, so its own time includes theirs. It passes
-SIGTERM on to the command's process group, and SIGHUP, or the end of its parent, kills the command.
+SIGTERM on to the command's process group, and lets that clean up. SIGHUP, or the end of its parent,
+kills the group.
 """
 import contextlib
 import ctypes
@@ -30,8 +31,11 @@ def main() -> int:
     # Python ignores two signals, and the command would inherit that.
     command = os.posix_spawnp(sys.argv[1], sys.argv[1:], os.environ, setpgroup=0,
                               setsigdef=(signal.SIGPIPE, signal.SIGXFSZ))
+    stopped = False
 
     def stop(received: int, _: object) -> None:
+        nonlocal stopped
+        stopped = True
         with contextlib.suppress(ProcessLookupError):
             os.killpg(command, signal.SIGTERM if received == signal.SIGTERM else signal.SIGKILL)
 
@@ -40,6 +44,9 @@ def main() -> int:
     prctl(PR_SET_PDEATHSIG, signal.SIGHUP, 0, 0, 0)
     while (ended := os.wait())[0] != command:
         pass
+    with contextlib.suppress(ChildProcessError):
+        while stopped:
+            os.waitpid(-command, 0)
     with contextlib.suppress(ChildProcessError):
         while True:
             if not os.waitpid(-1, os.WNOHANG)[0]:

@@ -2,6 +2,7 @@
 """Judges the output of tests, and prints their results and costs."""
 import dataclasses
 import re
+import time
 from pathlib import Path
 
 from .runner import Run
@@ -54,13 +55,15 @@ def judge(run: Run) -> Result:
 
 
 class Report:
-    """Prints each result as it comes, writes the times to a file, and sums up at the end."""
+    """Prints each result as it comes, appends the times to a file, and sums up at the end."""
 
     def __init__(self, times: Path) -> None:
         self.total = Result()
         self.runs: list[Run] = []
         self.times = times
-        times.write_text(f"{'# test':40} {'wall, s':>9} {'processor, s':>13}\n", "utf-8")
+        with times.open("a", encoding="utf-8") as text:
+            heading = time.strftime("# %F %T")
+            print(f"{heading:40} {'wall, s':>9} {'processor, s':>13}", file=text)
 
     def _count(self, name: str, result: Result, remark: str) -> None:
         self.total.passed += result.passed

@@ -31,6 +31,7 @@ class Test:
     tap: bool = True
     vm: bool = False
     alone: bool = False     # no other test with VMs may run beside it
+    final_skips: bool = False   # what it skips depends only on its inputs
     limit: float = 3600     # seconds after which the test counts as hung
 
 
@@ -51,7 +52,8 @@ def idle_seconds() -> float:
     """Return for how long our processors have been idle since the boot, in sum."""
     ours = {f"cpu{number}" for number in CPUS}
     rows = (line.split() for line in Path("/proc/stat").read_text("ascii").splitlines())
-    return sum(int(row[4]) + int(row[5]) for row in rows if row[0] in ours) / os.sysconf("SC_CLK_TCK")
+    ticks = sum(int(row[4]) + int(row[5]) for row in rows if row[0] in ours)
+    return ticks / os.sysconf("SC_CLK_TCK")
 
 
 def available_mb() -> int:

@@ -5,6 +5,7 @@ import functools
 import os
 import re
 import subprocess
+import sys
 from pathlib import Path
 from typing import Callable, NamedTuple
 
@@ -20,13 +21,14 @@ CHECK, CI, ALL = "check", "ci", "all"
 EVERYTHING = ""
 CODE = (r"Makefile|kmod/|uapi/|userspace/|selftests/|scripts/(?!check\.py|checklib/|lint|static)|"
         r"Documentation/(examples/|netlink/|operate/by-hand)")
-CORE = (r"Makefile|kmod/(core|shared)/|uapi/|userspace/include/|selftests/(sim|scenarios|mutants)/|"
-        r"selftests/tap")
+CORE = (r"Makefile|kmod/(core|lib|shared)/|uapi/|userspace/include/|"
+        r"selftests/(sim/|scenarios/|mutants/|tap)")
 DECODERS = r"kmod/(core/base|shared)/|uapi/|userspace/include/|selftests/(fuzz/pro|tap)"
 # These variables of the environment change what a test does.
-ENVIRONMENT = """ACCEL CC CFLAGS DEADLINE ETCD EVERY FIRST FLAVOUR FLIPS FUZZ FUZZ_COUNT HEARTBEAT
-    KERNELS KVER LDFLAGS LOOPS OPS OPT PBFT_BIN PBFT_OLD_BIN RECORDS ROUNDS SAMPLES SEED SEEDS
-    SIM_START TEARDOWNS TESTS TRAIT VM_CPU VM_QEMU""".split()
+ENVIRONMENT = """ACCEL CBMC CC CFLAGS CHANGED COVERAGE_SEEDS DEADLINE ETCD EVERY FIRST FLAVOUR FLIPS
+    FUZZ FUZZ_COUNT HEARTBEAT KDIR KERNELS KFLAGS KVER LDFLAGS LINUX_SOURCE LOOPS OLD OPS OPT
+    PBFT_BIN PBFT_OLD_BIN PLANT PROVE_SUITE RECORDS RELEASE ROUNDS SAMPLES SEED SEEDS SIM_START
+    SOURCE TEARDOWNS TESTS TRAIT UPDATE VM_CPU VM_QEMU""".split()
 
 
 class Cost(NamedTuple):
@@ -40,8 +42,13 @@ class Cost(NamedTuple):
 def costs() -> dict[str, Cost]:
     lines = Path(__file__).with_name("costs.txt").read_text("ascii").splitlines()
     rows = (line.split() for line in lines if line and not line.startswith("#"))
-    return {name: Cost(int(seconds), rest[0] if rest else "kselftest", "racing" in rest)
-            for name, seconds, *rest in rows}
+    table = {name: Cost(int(seconds), rest[0] if rest else "kselftest", "racing" in rest)
+             for name, seconds, *rest in rows}
+    for name, row in table.items():
+        # A kselftest in an unknown step would never run.
+        if not row.step.startswith("kselftest") or row.step not in {step.name for step in STEPS}:
+            sys.exit(f"check: costs.txt puts {name} into {row.step}, which has no kselftests")
+    return table
 
 
 def cost(name: str) -> Cost:
@@ -107,18 +114,21 @@ def kselftest_names() -> list[str]:
     return sorted(path.stem for path in Path("selftests/kselftest").glob("*/*.sh"))
 
 
-def kselftest(prefix: str, name: str, environment: str = "") -> Test:
-    """Return a kselftest, in a VM of its own. The emulated CPUs share one thread unless the test
-    looks for races, because each thread would spin while it waits for one that is not running.
-    """
-    racing = cost(f"kselftest-{name}").racing
-    command = f"{environment} VM_ONE_THREAD={'' if racing else 'yes'} scripts/kselftest.sh {name}"
-    return Test(f"{prefix}-{name}", ["sh", "-c", command], vm=True, limit=7200,
-                alone=racing and not environment)
+def kselftest(name: str, command: str, alone: bool = False) -> Test:
+    """Return a kselftest, in a VM of its own. It fails if it skips what its kernel supports."""
+    return Test(name, ["sh", "-c", command], vm=True, alone=alone, final_skips=True, limit=7200)
 
 
 def kselftests(step: str) -> Callable[[], list[Test]]:
-    return lambda: [kselftest("kselftest", name) for name in kselftest_names()
+    """The emulated CPUs of a VM share one thread unless its test looks for races, because each
+    thread would spin while it waits for one that is not running.
+    """
+    def test(name: str) -> Test:
+        racing = cost(f"kselftest-{name}").racing
+        return kselftest(f"kselftest-{name}", f"VM_ONE_THREAD={'' if racing else 'yes'} "
+                                              f"scripts/kselftest.sh {name}", alone=racing)
+
+    return lambda: [test(name) for name in kselftest_names()
                     if cost(f"kselftest-{name}").step == step]
 
 
@@ -126,7 +136,8 @@ def debug_kernel() -> list[Test]:
     flavour = "$(scripts/kernels/flavour)"
     return [one("debug-kernel-detectors", f"KSELFTESTS=no scripts/kernels/check.sh {flavour}",
                 vm=True),
-            *(kselftest("debug-kernel", name, f"FLAVOUR={flavour}") for name in kselftest_names())]
+            *(kselftest(f"debug-kernel-{name}", f"FLAVOUR={flavour} scripts/kselftest.sh {name}")
+              for name in kselftest_names())]
 
 
 def demo(name: str, options: str) -> Test:
@@ -149,22 +160,25 @@ def etcd() -> list[Test]:
     fetch = f"flock {B}/check/fetch.lock sh -c 'scripts/fetch-kubernetes; scripts/fetch-etcd'"
     run = f"{fetch}; export PBFT_BIN=$(realpath {B}/bin);"
     return [*(one(f"etcd-{name}", f"{run} selftests/etcd/{name}.sh") for name in
-              ("differential", "go-client", "migrate", "patroni", "kubernetes", "tenants")),
+              ("differential", "migrate", "patroni", "kubernetes", "tenants")),
+            # This skips the tests of etcd's own members.
+            Test("etcd-go-client", ["sh", "-c", f"{run} selftests/etcd/go-client.sh"],
+                 final_skips=True),
             one("etcd-differential-3.5",
                 f"{run} ETCD=$PBFT_BIN/../etcd-3.5/etcd selftests/etcd/differential.sh")]
 
 
 STEPS = [
     Step("build", CHECK, "everything, without a warning", each()),
-    Step("units", CHECK, "unit tests, and tests of the tools", units, "userspace",
-         inputs=EVERYTHING),
+    Step("units", CHECK, "unit tests, and tests of the tools", units, "userspace", "units",
+         EVERYTHING),
     Step("scenarios", CHECK, "the core, packet by packet",
          each(one("scenarios", f"{B}/bin/pbft-scenario selftests/scenarios")),
          programs("pbft-scenario"), "build", CORE),
     Step("sim", CHECK, "the simulator, with fixed seeds and new ones", sim,
          programs("pbft-sim", "pbft-sim-drag", "pbft-sim-open"), "build"),
     Step("bench-insn", CHECK, "the instructions of the hot path",
-         each(one("bench-insn", make("bench-insn"))), programs("bench-insn")),
+         each(one("bench-insn", make("bench-insn"))), programs("bench-insn"), "units"),
     Step("torture", CHECK, "six seeds of make torture",
          each(one("torture", "selftests/torture/torture.py --start 1 --seeds 6")),
          "torture-programs", "torture"),
@@ -197,14 +211,16 @@ STEPS = [
     Step("model", ALL, "the model of the view change",
          each(one("model", "selftests/model/run.sh")), "", "model", "selftests/(model/|tap)"),
     Step("etcd", ALL, "pbft-etcd with Kubernetes, Patroni and etcd's own tests", etcd, "userspace",
-         "check etcd", CODE + "|Documentation/develop/etcd"),
+         "units etcd", CODE + "|Documentation/develop/etcd"),
     Step("redis", ALL, "pbft-redis with Redis' own tests",
-         each(one("redis", "selftests/redis/upstream.sh")), "userspace", "build redis"),
+         each(one("redis", "selftests/redis/upstream.sh")), "userspace", "units redis"),
     Step("archives", ALL, "the scripts that store a cluster of a new format",
-         each(one("archives", "selftests/released/test-makers.sh")), "userspace", "check archives"),
+         each(one("archives", "selftests/released/test-makers.sh")), "userspace", "units archives"),
     Step("bench-scripts", ALL, "one round of the benchmarks that have no make target",
          each(one("bench-epoch-pause", "ROUNDS=1 selftests/bench/epoch-pause.sh", tap=False),
-              one("bench-open-share", "selftests/open/share.sh 1", tap=False)), "userspace"),
+              one("bench-open-share", "selftests/open/share.sh 1", tap=False),
+              one("bench-checkpoint", f"rm -rf {B}/check/db && {B}/bin/bench-checkpoint "
+                                      f"{B}/check/db 64", tap=False)), "userspace", "units"),
     Step("kselftest-long", ALL, "the longest kselftests", kselftests("kselftest-long")),
     Step("demo-plaintext", ALL, "without encryption, the demo's capture has the stored values",
          each(demo("demo-plaintext", "--no-compare --plaintext"))),
@@ -226,7 +242,7 @@ STEPS = [
          CODE + "|Documentation/(man/|start/install)"),
     Step("packages", ALL, "the Debian packages with systemd, on one VM and on four",
          each(one("packages", "scripts/packaging/test.sh", vm=True)), "all", "check install deb",
-         CODE + "|Documentation/(man/|start/install)"),
+         EVERYTHING),
     Step("other-kernels", ALL, "Debian's newest kernel",
          each(one("other-kernels", "scripts/check-kernels.sh", vm=True)),
          versions="scripts/check-kernels.sh --versions"),

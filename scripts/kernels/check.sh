@@ -82,7 +82,10 @@ export FLAVOUR=$flavour
 if [ $# -gt 0 ]; then
 	LEAKS=yes scripts/kselftest.sh "$@" || bad=1
 else
-	[ "${KSELFTESTS-}" = no ] || scripts/kselftest.sh -j || bad=1
+	# User Mode Linux has one CPU. The other flavours need theirs to run in parallel.
+	several=''
+	[ "$flavour" != uml ] || several=-j
+	[ "${KSELFTESTS-}" = no ] || scripts/kselftest.sh $several || bad=1
 	[ "$flavour" != debug ] || LEAKS=yes scripts/kselftest.sh config_roundtrip \
 		fail_module fail_sites ipv6 null_service || bad=1
 fi

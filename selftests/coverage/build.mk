@@ -8,6 +8,7 @@ COVERAGE_SEEDS ?= 80
 .PHONY: coverage
 ## coverage: report which lines of kmod/core the tests reach
 coverage:
+	scripts/deps.sh build fuzz
 	B=$(B) selftests/coverage/run.py --seeds $(COVERAGE_SEEDS)
 
 ifdef COVERAGE

@@ -59,7 +59,9 @@ $(FUZZ_B)/obj/%.o: %.c
 fuzz-build: $(fuzz-progs:%=$(FUZZ_B)/bin/fuzz-%)
 
 ## fuzz: run each fuzzer for FUZZ_TIME seconds
-fuzz: fuzz-build
+fuzz:
+	scripts/deps.sh build fuzz
+	$(MAKE) -s -j$(shell nproc) fuzz-build
 	B=$(B) selftests/fuzz/run.sh -t $(FUZZ_TIME) -j $(FUZZ_JOBS) $(FUZZ)
 
 ## prove: prove that the wire decoders never read out of bounds (needs cbmc)

@@ -9,12 +9,14 @@ import argparse
 import concurrent.futures
 import functools
 import hashlib
+import importlib
 import os
 import random
 import shutil
 import subprocess
 import sys
 from pathlib import Path
+from types import ModuleType
 from typing import Optional
 
 sys.dont_write_bytecode = True
@@ -26,7 +28,7 @@ from torturelib.common import BUILD, LAST_RELEASE, LIBRARY, PROGRAMS, RESULTS, T
 OLD_RELEASE = "5934de6"
 UNDER_TEST = "pbftd", "pbftctl", "pbft-kv", "pbft-etcd", "pbft-redis", "pbft-service"
 REPEATED = ("it has failed with the same code, and passes only when repeated; it counts as failed "
-            "until the code changes or its logs are deleted")
+            "until the code changes")
 
 
 def positive(text: str) -> int:
@@ -74,6 +76,12 @@ def build_release(commit: str) -> Optional[Path]:
     return tree / "build/bin"
 
 
+def memory() -> ModuleType:
+    """Return the module that remembers results. It is imported late, because a VM lacks it."""
+    sys.path.append(str(TOP / "scripts"))
+    return importlib.import_module("checklib.memory")
+
+
 @functools.cache
 def digest_of_code(kernel: bool) -> str:
     """Return a digest of what a seed runs: the programs, the module if it is used, and the test."""
@@ -81,7 +89,8 @@ def digest_of_code(kernel: bool) -> str:
     total = hashlib.sha256()
     for path in sorted([*(PROGRAMS / name for name in UNDER_TEST), LIBRARY, *modules,
                         *TOP.glob("userspace/python/pbft/*.py"),
-                        *TOP.glob("selftests/torture/**/*.py"), *TOP.glob("selftests/torture/*.c")]):
+                        *TOP.glob("selftests/torture/**/*.py"),
+                        *TOP.glob("selftests/torture/*.c")]):
         total.update(path.read_bytes() if path.is_file() else b"")
     return total.hexdigest()
 
@@ -90,10 +99,12 @@ def judge_repetition(seed: int, result: sandbox.Result, kernel: bool) -> sandbox
     """Fail a seed that has failed with the same code. The timing of its processes differs from run
     to run, so a later pass shows only that the fault is rare.
     """
-    record = RESULTS / f"seed-{seed}" / "code"
-    if result.failure or not record.exists() or record.read_text() != digest_of_code(kernel):
-        return result
-    return result._replace(failure=REPEATED)
+    key = f"torture-{seed}-{digest_of_code(kernel)}"
+    if result.failure:
+        memory().remember(key, result.failure)
+    elif memory().recall(key):
+        return result._replace(failure=REPEATED)
+    return result
 
 
 def report(number: int, seed: int, result: sandbox.Result, kernel: bool) -> None:
@@ -104,7 +115,6 @@ def report(number: int, seed: int, result: sandbox.Result, kernel: bool) -> None
             shutil.rmtree(directory, ignore_errors=True)
             directory.mkdir(parents=True)
             (directory / "failure").write_text(result.failure + "\n")
-            (directory / "code").write_text(digest_of_code(kernel))
         if result.archive:
             subprocess.run(["tar", "-xzmC", directory], input=result.archive, check=True)
         for line in result.failure.splitlines():

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import traceback
 from pathlib import Path
 
@@ -26,6 +27,7 @@ def table(*tests, limit=3600):
     shutil.copytree(SCRIPTS / "checklib", "scripts/checklib")
     shutil.copy(SCRIPTS / "check.py", "scripts")
     write("scripts/deps.sh", "#!/bin/sh\ncat versions\n")
+    write("scripts/checklib/costs.txt", "")
     write("versions", "1")
     write("scripts/build-clean.sh", '#!/bin/sh\necho "$@" >built; ! grep -s error src/input\n')
     with open("scripts/checklib/steps.py", "a") as steps:
@@ -73,10 +75,11 @@ def test_check_all_repeats_a_test_only_if_an_input_has_changed():
 
 
 def test_a_failed_or_skipped_test_is_repeated():
-    table("echo >>runs; echo not ok 1; echo 1..1", "echo >>runs; echo '1..0 # SKIP no tool'")
+    table("echo >>runs; echo not ok 1; echo 1..1",
+          "echo >>runs; echo ok 1; echo 'ok 2 # SKIP no tool'; echo 1..2")
     for _ in range(2):
         status, output = check("all")
-        assert status == 1 and output.endswith("2 passed, 1 failed, 1 skipped\n")
+        assert status == 1 and output.endswith("3 passed, 1 failed, 1 skipped\n")
     assert count("runs") == 4
 
 
@@ -103,6 +106,16 @@ def test_a_wrong_plan_silence_an_exit_status_and_a_hang_are_failures():
     table(f"{PASS}; sleep 1000", limit=1)
     status, output = check()
     assert status == 1 and "t0: stopped after" in output
+
+
+def test_a_test_that_is_stopped_may_clean_up():
+    write("test", "trap 'sleep 1; touch cleaned; exit' TERM; touch began; sleep 1000 & wait")
+    table("sh test; true")
+    with subprocess.Popen("scripts/check.py", stdout=subprocess.DEVNULL) as process:
+        while not Path("began").exists() and process.poll() is None:
+            time.sleep(0.05)
+        process.terminate()
+    assert process.returncode == 1 and Path("cleaned").exists()
 
 
 def test_an_orphan_is_killed_and_its_time_is_counted():
@@ -179,15 +192,18 @@ def test_a_cache_that_cannot_be_written_costs_only_time():
 def test_a_torture_seed_that_passes_only_when_repeated_has_failed():
     import torture
     torture.RESULTS = Path("results")
+    torture.memory().DIRECTORY = Path("cache")
     passed = torture.sandbox.Result("", [], 0, b"")
     assert not torture.judge_repetition(1, passed, False).failure
     with open(os.devnull, "w") as sys.stdout:
-        torture.report(1, 1, passed._replace(failure="lost write"), False)
+        failed = torture.judge_repetition(1, passed._replace(failure="lost write"), False)
+        torture.report(1, 1, failed, False)
         for _ in range(2):
             repeated = torture.judge_repetition(1, passed, False)
             torture.report(1, 1, repeated, False)
             assert "only when repeated" in repeated.failure
     assert Path("results/seed-1/failure").read_text() == "lost write\n"
+    assert not torture.judge_repetition(2, passed, False).failure
     torture.digest_of_code = lambda _: "after a fix"
     assert not torture.judge_repetition(1, passed, False).failure
 
