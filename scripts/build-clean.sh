@@ -10,7 +10,7 @@ mkdir -p "$B/check"
 export WERROR=1
 make -s strict B="$B"
 # make does not notice another compiler or other flags.
-recipe=$({ "${CC:-gcc}" --version; echo "${OPT-}/${CFLAGS-}/${LDFLAGS-}"
+recipe=$({ sh -c "${CC:-gcc} --version"; echo "${OPT-}/${CFLAGS-}/${LDFLAGS-}"
 	cat Makefile {userspace,selftests}/*/build.mk; } | sha256sum)
 [ "$(cat "$B/recipe" 2>/dev/null)" = "$recipe" ] || rm -rf "$B"/{obj,pic,fuzz/obj}
 echo "$recipe" >"$B/recipe"

@@ -15,7 +15,7 @@ cd "$(dirname "$0")/.." || exit 1
 B=${B:-build}
 root=$(realpath -m "$B/arm64/root")
 logs=$B/check/arm64
-tests=${*:-basic refusals config_roundtrip ipv6 macs encrypt null_service}
+tests=${*:-basic old_settings refusals config_roundtrip ipv6 macs encrypt null_service}
 . selftests/tap.sh
 
 # Use the arm64 kernel of the same version as the native one, so that the installed

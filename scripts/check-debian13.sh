@@ -15,7 +15,7 @@ set -u
 cd "$(dirname "$0")/.." || exit 1
 root=$(realpath -m "${B:-build}/debian13")
 logs=${B:-build}/check/debian13
-tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key gso}
+tests=${*:-basic old_settings refusals config_roundtrip ipv6 null_service rotate_key gso}
 . selftests/tap.sh
 
 # inside COMMAND: run a shell command in the Debian 13 chroot. Its mounts belong to a private

@@ -11,7 +11,7 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 B=${B:-build}
-tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key encrypt}
+tests=${*:-basic old_settings refusals config_roundtrip ipv6 null_service rotate_key encrypt}
 log=$B/check/other-kernels
 . selftests/tap.sh
 mkdir -p "$log"

@@ -4,7 +4,8 @@
 
 usage: scripts/check.py [--resume] [WORD...]
 
-A word is the name of a step or of a single test, or one of these:
+A word is a step, a single test such as unit-core, user-first-steps or kselftest-basic, or one of
+the following. The last two must stand alone.
 
   check   the steps that a change usually breaks; this is the default
   ci      the further steps of continuous integration
@@ -140,6 +141,7 @@ class Check:
 def main() -> int:
     began = time.monotonic()
     os.chdir(Path(__file__).resolve().parents[1])
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     sys.stdout.reconfigure(line_buffering=True)     # type: ignore[attr-defined]
     words = [word for word in sys.argv[1:] if word != "--resume"] or [steps.CHECK]
     if {"-h", "--help"} & set(words):

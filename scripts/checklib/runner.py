@@ -17,7 +17,7 @@ CPUS = os.sched_getaffinity(0)
 # These limits bound the load when all sleeping tests wake up together.
 MOST_TESTS = 5 * len(CPUS)
 MOST_VM_TESTS = 2 * len(CPUS)
-VM_TEST_MB = 1500       # no further test with VMs starts if less memory is available
+VM_TEST_MB = 4096       # no further test with VMs starts if less memory is available
 SAMPLE = 0.1            # seconds over which idleness is measured; the kernel counts hundredths
 GRACE = 20              # seconds between SIGTERM and SIGKILL for a test that must end
 REAPER = [sys.executable, "-IS", str(Path(__file__).with_name("reaper.py"))]

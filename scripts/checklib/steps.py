@@ -23,12 +23,12 @@ CODE = (r"Makefile|kmod/|uapi/|userspace/|selftests/|scripts/(?!check\.py|checkl
         r"Documentation/(examples/|netlink/|operate/by-hand)")
 CORE = (r"Makefile|kmod/(core|lib|shared)/|uapi/|userspace/include/|"
         r"selftests/(sim/|scenarios/|mutants/|tap)")
-DECODERS = r"kmod/(core/base|shared)/|uapi/|userspace/include/|selftests/(fuzz/pro|tap)"
+DECODERS = r"kmod/(core/base/|core/core|shared/)|uapi/|userspace/include/|selftests/(fuzz/pro|tap)"
 # These variables of the environment change what a test does.
 ENVIRONMENT = """ACCEL CBMC CC CFLAGS CHANGED COVERAGE_SEEDS DEADLINE ETCD EVERY FIRST FLAVOUR FLIPS
     FUZZ FUZZ_COUNT HEARTBEAT KDIR KERNELS KFLAGS KVER LDFLAGS LINUX_SOURCE LOOPS OLD OPS OPT
     PBFT_BIN PBFT_OLD_BIN PLANT PROVE_SUITE RECORDS RELEASE ROUNDS SAMPLES SEED SEEDS SIM_START
-    SOURCE TEARDOWNS TESTS TRAIT UPDATE VM_CPU VM_QEMU""".split()
+    SOURCE TEARDOWNS TESTS TRAIT UPDATE VM_CPU VM_QEMU WAIT_MAX""".split()
 
 
 class Cost(NamedTuple):

@@ -7,7 +7,7 @@ progs += $(kst-progs)
 
 .PHONY: kselftest-programs
 ## kselftest-programs: build the programs that the kselftests run
-kselftest-programs: $(addprefix $(B)/bin/,$(kst-progs))
+kselftest-programs: $(addprefix $(B)/bin/,$(kst-progs) faulty-client)
 
 nl-refusals-src = $(wildcard $(kst)/netlink/nl-refusals*.c) $(B)/gen/extack-texts.c
 nl-fuzz-src = $(wildcard $(kst)/netlink/nl-fuzz*.c) $(B)/gen/nl-spec.c

@@ -27,8 +27,7 @@ from torturelib.common import BUILD, LAST_RELEASE, LIBRARY, PROGRAMS, RESULTS, T
 
 OLD_RELEASE = "5934de6"
 UNDER_TEST = "pbftd", "pbftctl", "pbft-kv", "pbft-etcd", "pbft-redis", "pbft-service"
-REPEATED = ("it has failed with the same code, and passes only when repeated; it counts as failed "
-            "until the code changes")
+REPEATED = "it passes only when repeated, and counts as failed until the code changes"
 
 
 def positive(text: str) -> int:
@@ -95,15 +94,18 @@ def digest_of_code(kernel: bool) -> str:
     return total.hexdigest()
 
 
-def judge_repetition(seed: int, result: sandbox.Result, kernel: bool) -> sandbox.Result:
-    """Fail a seed that has failed with the same code. The timing of its processes differs from run
-    to run, so a later pass shows only that the fault is rare.
+def judge_repetition(seed: int, result: sandbox.Result, kernel: bool,
+                     arguments: list[str]) -> sandbox.Result:
+    """Fail a seed that has failed with the same code and arguments. The timing of its processes
+    differs from run to run, so a later pass shows only that the fault is rare.
     """
-    key = f"torture-{seed}-{digest_of_code(kernel)}"
-    if result.failure:
+    key = f"torture-{seed}-{memory().digest([digest_of_code(kernel), *arguments], [])}"
+    # A sandbox that did not start or was killed has used no time, and says nothing about the code.
+    if result.failure and result.cpu_seconds:
         memory().remember(key, result.failure)
-    elif memory().recall(key):
-        return result._replace(failure=REPEATED)
+    elif not result.failure and (earlier := memory().recall(key)):
+        return result._replace(failure=f"{REPEATED}\nIt has failed with: {earlier}\n"
+                               f"If this machine was at fault, delete {memory().DIRECTORY / key}.")
     return result
 
 
@@ -111,7 +113,7 @@ def report(number: int, seed: int, result: sandbox.Result, kernel: bool) -> None
     print(f"{'not ok' if result.failure else 'ok'} {number} - seed {seed}: {plan.make(seed)}")
     if result.failure:
         directory = RESULTS / f"seed-{seed}"
-        if result.failure != REPEATED:
+        if not result.failure.startswith(REPEATED):
             shutil.rmtree(directory, ignore_errors=True)
             directory.mkdir(parents=True)
             (directory / "failure").write_text(result.failure + "\n")
@@ -158,8 +160,9 @@ def run_seeds(options: argparse.Namespace, seeds: range) -> bool:
     try:
         running = {pool.submit(run, seed, arguments): seed for seed in seeds}
         for done in concurrent.futures.as_completed(running):
-            results.append(judge_repetition(running[done], done.result(), options.kernel))
-            report(len(results), running[done], results[-1], options.kernel)
+            seed = running[done]
+            results.append(judge_repetition(seed, done.result(), options.kernel, arguments))
+            report(len(results), seed, results[-1], options.kernel)
     finally:
         pool.shutdown(cancel_futures=True)
     covered = report_coverage(results, skipped, options.all_pairs)

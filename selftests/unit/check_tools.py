@@ -193,19 +193,20 @@ def test_a_torture_seed_that_passes_only_when_repeated_has_failed():
     import torture
     torture.RESULTS = Path("results")
     torture.memory().DIRECTORY = Path("cache")
-    passed = torture.sandbox.Result("", [], 0, b"")
-    assert not torture.judge_repetition(1, passed, False).failure
+    passed = torture.sandbox.Result("", [], 1, b"")
+    assert not torture.judge_repetition(1, passed, False, []).failure
     with open(os.devnull, "w") as sys.stdout:
-        failed = torture.judge_repetition(1, passed._replace(failure="lost write"), False)
+        failed = torture.judge_repetition(1, passed._replace(failure="lost write"), False, [])
         torture.report(1, 1, failed, False)
         for _ in range(2):
-            repeated = torture.judge_repetition(1, passed, False)
+            repeated = torture.judge_repetition(1, passed, False, [])
             torture.report(1, 1, repeated, False)
             assert "only when repeated" in repeated.failure
     assert Path("results/seed-1/failure").read_text() == "lost write\n"
-    assert not torture.judge_repetition(2, passed, False).failure
+    assert not torture.judge_repetition(2, passed, False, []).failure
+    assert not torture.judge_repetition(1, passed, False, ["--patience=9"]).failure
     torture.digest_of_code = lambda _: "after a fix"
-    assert not torture.judge_repetition(1, passed, False).failure
+    assert not torture.judge_repetition(1, passed, False, []).failure
 
 
 def main():

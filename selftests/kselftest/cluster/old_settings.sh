@@ -3,10 +3,12 @@
 # A cluster with the defaults of genconf, as the first release made them: SipHash, no encryption,
 # ordered reads, state format 1, and daemons without the cluster file. It must survive a Byzantine
 # primary, rotate a key, bring back a replica that has lost its state, and mask a damaged value.
-# shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
+# shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh; functions are called by name
 . "$(dirname "$0")/../../lib.sh"
 # shellcheck source-path=SCRIPTDIR source=../../lib-disk.sh
 . "$(dirname "$0")/../../lib-disk.sh"
+
+is_tentative() { kv put more 1 && field_is 0 tentative -gt 0; }
 
 need evil-replica pbft-bench check-history
 diag "SEED=$SEED"
@@ -22,10 +24,13 @@ agree_suite 1 2 3
 
 end "$(daemon_pid 0)"
 KINDS='k k u k'
+PBFTD_OPTIONS=--tentative
 check "a correct replica takes the place of the Byzantine one" start_replica 0
+PBFTD_OPTIONS=
 check "a replica rotates its keys" in_ns 1 pbftctl rotate-key "$NAME" 1
-start_bench rejoining 100-102 -n 100 -d 2
+start_bench rejoining 100-102 -n 100 -d 4 --value-size 20000
 history_suite rejoining
+check "with --tentative, it executes batches before they are committed" retry "$WAIT_MAX" is_tentative
 agree_suite 0 1 2 3
 
 # State format 1 has a digest of each value, and two equal replies suffice without ReadOnly.

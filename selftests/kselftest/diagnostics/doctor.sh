@@ -245,6 +245,7 @@ other_file "doctor reports a different Mac" \
 mismatch="Replica 0 refuses the messages of replica 3: a key"
 other_file "doctor reports a peer whose key does not match" "$mismatch" \
 	"s|$(pbftctl pubkey "$KEYS/replica-3.key")|$new_key|" "$T/new.key"
+other_file "with the right key, doctor accepts the reports of that peer again" "Replica 3 has no journal" ''
 other_file "doctor reports a peer that has a wrong key for this replica" "$mismatch" \
 	"s|$(pbftctl pubkey "$KEYS/replica-0.key")|$new_key|"
 other_file "doctor reports a different Window" \

@@ -171,8 +171,11 @@ check_is "a damaged value: the client still reads the correct one" \
 	"$(kv get needle)" "straight-needle-in-the-hay"
 # A result needs three equal replies. With a second faulty replica there may be none, but no wrong one.
 in_ns 1 ip link set eth0 down
-check_is "a damaged value: the client does not accept it when another replica is cut off" \
-	"$(kv -t 5 get needle 2>/dev/null | grep -vx straight-needle-in-the-hay)" ''
+case $(kv -t 5 get needle; echo "status $?") in
+'status 3' | 'straight-needle-in-the-hay'?'status 0') true ;;
+*) false ;;
+esac
+ok $? "a damaged value: the client does not accept it when another replica is cut off"
 in_ns 1 ip link set eth0 up
 wait_all wait_active
 end "$(daemon_pid 3)"

@@ -57,6 +57,25 @@ oversized()
 	cleanup
 }
 
+# The health monitor's probe must be one datagram of Mtu bytes, also with encryption. With its
+# headers that has 1428 bytes, and a veth device lets four more than its MTU pass.
+narrow_path()
+{
+	FAMILY=4 NAME=narrow
+	make_net 4
+	make_conf 4 Mtu=1400
+	ip -n "${NS}b" link set v3 mtu 1423
+	start_cluster n n n n
+	check "doctor reports a path that drops only the longest datagrams" wait_until reports_large
+	cleanup
+}
+
+reports_large()
+{
+	in_ns 0 pbftctl doctor --time 1 |
+		grep 'Large datagrams from replicas 0, 1 and 2 do not reach replica 3'
+}
+
 is_dropped()
 {
 	in_ns c bash -c "dd if=/dev/zero bs=2000 count=1 >/dev/udp/$(address 0)/$PORT"
@@ -64,5 +83,6 @@ is_dropped()
 }
 
 oversized
+narrow_path
 with 6 1280 1232
 with 4 9000 8972

@@ -33,7 +33,7 @@ notices()
 suite()
 {
 	make_net 4
-	make_conf 4 Encrypt=yes Timeout=60s
+	make_conf 4 Encrypt=yes Timeout=60s ${MAC:+"Mac=$MAC"}
 	KINDS='k k k k'
 	# The neighbour entry is static, because neighbour discovery would use the preferred address.
 	for id in 0 1 2 3; do
@@ -59,7 +59,8 @@ suite()
 }
 
 need_module
-WAIT_MAX=$DEADLINE
+WAIT_MAX=$DEADLINE MAC=
 suite 0.0.0.0 24
-FAMILY=6
+# An older cluster that has turned encryption on still has this MAC.
+FAMILY=6 MAC=siphash128
 suite '[::]' 64 nodad
