@@ -281,6 +281,11 @@ static void test_reads(void)
 	test_op_add(&op, "INCR r");
 	ok(!test_read(op.b, op.len, &r) && redis_returns("GET r", "$1 1"),
 	   "a write is not executed as an unordered read");
+	test_op_begin(&op, 0, NULL, 0);
+	test_op_add(&op, "DBSIZE");
+	ok(!test_read(op.b, op.len, &r), "DBSIZE is ordered while a key may have expired");
+	redis_returns("PERSIST e", ":1");
+	ok(test_read(op.b, op.len, &r), "DBSIZE is an unordered read if no key expires");
 }
 
 int main(void)

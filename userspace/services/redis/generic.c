@@ -126,7 +126,7 @@ int redis_cmd_dbsize(struct redis *r)
 {
 	u64 keys;
 
-	return redis_count(r, &keys) ?: redis_reply_int(r, keys);
+	return redis_order_if_keys_expire(r) ?: redis_count(r, &keys) ?: redis_reply_int(r, keys);
 }
 
 int redis_cmd_watch(struct redis *r)

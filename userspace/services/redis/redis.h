@@ -279,6 +279,8 @@ int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *
 int redis_scan_end(struct redis *r, struct redis_scan *s);
 /* Remove some expired keys, and some elements of deleted hashes and lists. */
 int redis_clean(struct redis *r);
+/* Stop an unordered read if any key has an expiry time, because only ordered operations clean. */
+int redis_order_if_keys_expire(struct redis *r);
 
 /* ---- kv.c ------------------------------------------------------------------------ */
 

@@ -77,6 +77,17 @@ static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, stru
 	return min(ret, 0);
 }
 
+int redis_order_if_keys_expire(struct redis *r)
+{
+	const u8 prefix[] = { 0, REDIS_EXPIRE };
+	struct names names;
+
+	if (!r->op->read)
+		return 0;
+	return collect(r, prefix, sizeof(prefix), 0, &names) ?:
+	       names.count ? redis_stop(r, REDIS_ORDER) : 0;
+}
+
 static int remove_stale(struct redis *r, struct names *n)
 {
 	const u8 prefix[] = { 0, REDIS_EXPIRE };
