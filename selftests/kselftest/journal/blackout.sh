@@ -15,6 +15,9 @@
 LOOPS=${LOOPS:-3}
 DISK_LOG=200
 DISK_FS=yes
+# User Mode Linux stores records at native speed but starts programs slowly, so there the load must
+# be longer to outlast the commands that cut the power.
+! grep -q 'User Mode Linux' /proc/cpuinfo || RECORDS=${RECORDS:-12000}
 RECORDS=${RECORDS:-4000}
 LOST=0
 DIFFER=0
@@ -58,13 +61,18 @@ daemon_on()
 	run_daemon "$1" pbftd --db "$DISKS/m$1/db" --sync $mode --check
 }
 
-# Simulate the power cut: make all disks fail every write that has not reached them, so that it is
-# never acknowledged. Then remove the module and kill the daemons.
-power_off()
+# Give each disk an inactive table that fails all writes. This is slow, so it precedes the load.
+prepare_cut()
 {
 	for i in 0 1 2 3; do
 		dmsetup load "${NS}d$i" --table "0 $(disk_sectors) error" || return 1
 	done
+}
+
+# Simulate the power cut: make all disks fail every write that has not reached them, so that it is
+# never acknowledged. Then remove the module and kill the daemons.
+power_off()
+{
 	for i in 0 1 2 3; do
 		dmsetup resume --noflush --nolockfs "${NS}d$i" || return 1
 	done
@@ -130,6 +138,7 @@ heads()
 
 blackout()
 {
+	prepare_cut || bail "the disks take no new table"
 	start_load "load$1" $((100 + $1 % 8)) "$RECORDS"
 	at=$((20 + (SEED / 7 + 37 * $1) % 200))
 	check "$1: a load is under way" wait_until acked_reach "load$1" $at
