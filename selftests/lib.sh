@@ -278,15 +278,15 @@ old_conf()
 		reps="$reps,$i=$(endpoint $i)"
 		i=$((i + 1))
 	done
-	set_args=
+	# genconf copies a setting as it is given, so give it the spelling of pbftctl init.
 	for line; do
-		set_args="$set_args --set $line"
+		shift
+		set -- "$@" --set "${line%%=*} = ${line#*=}"
 	done
 	CONF=$T/$NAME.conf
 	KEYS=$T/$NAME.keys
-	# shellcheck disable=SC2086 # a list of options without blanks in them
-	pbftctl genconf --replica "${reps#,}" --clients "$CLIENTS" --keys "$KEYS" \
-		$set_args >"$CONF" || bail "genconf"
+	pbftctl genconf --replica "${reps#,}" --clients "$CLIENTS" --keys "$KEYS" "$@" >"$CONF" ||
+		bail "genconf"
 }
 
 # Give the cluster file of make_conf an administrator, whose key is $T/admin.
@@ -331,7 +331,7 @@ run_daemon()
 {
 	daemon_of=$1
 	shift
-	! grep -q '^StateFormat *= *2' "$CONF" || set -- "$@" -c "$CONF" -k "$KEYS/replica-$daemon_of.key"
+	! grep -q '^StateFormat = 2' "$CONF" || set -- "$@" -c "$CONF" -k "$KEYS/replica-$daemon_of.key"
 	background "pbftd-$NAME-$daemon_of" ip netns exec "$NS$daemon_of" "$@" -i "$NAME"
 	eval "DAEMON_$daemon_of=$PID"
 }

@@ -60,7 +60,7 @@ kernel_setconf 0
 
 # Change the clients and endpoints of a running instance.
 check "up starts the instance" kernel_up 0 --genesis
-sed 's/^Epoch=9$/&\nCheckpointInterval = 8\nWindow = 16/' "$CONF" >"$T/second.conf"
+sed 's/^Epoch = 9$/&\nCheckpointInterval = 8\nWindow = 16/' "$CONF" >"$T/second.conf"
 check "setconf creates a second instance with the same endpoint" \
 	ctl setconf second "$T/second.conf" --key "$KEYS/replica-0.key"
 check "up is refused if the instance's port is in use" \
