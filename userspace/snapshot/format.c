@@ -13,6 +13,7 @@ struct pbft_snap_sum {
 	SHA256_CTX page[PBFT_TREE_PAGES];
 	struct pbft_page_sum leaf;	/* scratch space to encode one entry for hashing */
 	struct pbft_summed *summed;	/* homomorphic page hashes in state format 2, or NULL */
+	enum pbft_paging paging;
 	u64 pairs;
 	struct {
 		u32 rank, klen;
@@ -20,10 +21,12 @@ struct pbft_snap_sum {
 	} last;
 };
 
-struct pbft_snap_sum *pbft_snap_sum_new(bool summed)
+struct pbft_snap_sum *pbft_snap_sum_new(bool summed, enum pbft_paging paging)
 {
 	struct pbft_snap_sum *s = calloc(1, sizeof(*s));
 
+	if (s)
+		s->paging = paging;
 	if (s && summed)
 		s->summed = calloc(PBFT_TREE_SPACE_PAGES, sizeof(*s->summed));
 	for (u32 i = 0; s && i < PBFT_TREE_PAGES; i++) {
@@ -71,7 +74,8 @@ int pbft_snap_sum_add(struct pbft_snap_sum *s, struct pbft_snap_entry *r)
 	if (pair ? !r->e.klen || r->e.klen > PBFT_SNAP_KEY_MAX :
 		   r->type != PBFT_SNAP_SESSION || r->e.klen != sizeof(u32))
 		return -EBADMSG;
-	r->page = pbft_tree_page_of(pair ? PBFT_SPACE_KV : PBFT_SPACE_SESSION, r->e.key, r->e.klen);
+	r->page = pbft_tree_page_of(s->paging, pair ? PBFT_SPACE_KV : PBFT_SPACE_SESSION, r->e.key,
+				    r->e.klen);
 	if (!in_order(s, r) || pbft_page_entry_digest(r->page, &r->e, &r->vhash))
 		return -EBADMSG;
 	s->pairs += pair;

@@ -63,7 +63,7 @@ struct pbft_snap_entry {
  */
 struct pbft_snap_sum;
 
-struct pbft_snap_sum *pbft_snap_sum_new(bool summed);
+struct pbft_snap_sum *pbft_snap_sum_new(bool summed, enum pbft_paging paging);
 void pbft_snap_sum_free(struct pbft_snap_sum *s);
 /* Hash the next record. Return 0, -ENOMEM, or -EBADMSG if it is malformed or out of order. */
 int pbft_snap_sum_add(struct pbft_snap_sum *s, struct pbft_snap_entry *r);

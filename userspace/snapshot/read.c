@@ -107,7 +107,7 @@ static int read_header(struct reader *r)
 				      "%s: the snapshot has the digest algorithm %s, and this program knows %s and %s",
 				      r->f->name, h->algorithm, PBFT_SNAP_ALGORITHM,
 				      PBFT_SNAP_ALGORITHM_2);
-	r->sum = pbft_snap_sum_new(info->summed);
+	r->sum = pbft_snap_sum_new(info->summed, pbft_paging_of(h->service));
 	if (!r->sum)
 		return no_memory(r);
 	info->cluster = le64_to_cpu(h->cluster);

@@ -221,7 +221,7 @@ int pbft_snap_save(struct pbft_store *st, const struct pbft_snapshot *from,
 {
 	struct writer w = {
 		.st = st, .f = f, .err = err, .buf = malloc(CHUNK),
-		.sum = pbft_snap_sum_new(from ? from->view.summed : st->summed),
+		.sum = pbft_snap_sum_new(from ? from->view.summed : st->summed, st->paging),
 	};
 	const int rc = !w.sum || !w.buf ? store_failed(&w, -ENOMEM) :
 		       describe(&w, from, info) ?: put_all(&w, from, info);

@@ -35,7 +35,7 @@ static int check_values(struct pbft_store *st, u64 *count)
 			err = pbft_store_damaged(st, "a key or value is too long");
 			break;
 		}
-		pbft_leaf_key(&lk, pbft_tree_page_of(PBFT_SPACE_KV, k.mv_data,
+		pbft_leaf_key(&lk, pbft_tree_page_of(st->paging, PBFT_SPACE_KV, k.mv_data,
 						     k.mv_size),
 			      k.mv_data, k.mv_size);
 		err = pbft_store_get(st, st->txn, st->leaf, lk.b, lk.len, &l);

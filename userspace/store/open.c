@@ -385,6 +385,17 @@ static int write_fresh(struct pbft_store *st)
 	return err ?: pbft_store_write_name(st);
 }
 
+/* A tool opens a database without knowing its service, so go by the stored name. */
+static int load_paging(struct pbft_store *st)
+{
+	char name[PBFT_SERVICE_NAME_MAX + 1];
+	const int err = pbft_store_stored_name(st, name);
+
+	if (!err)
+		st->paging = pbft_paging_of(name);
+	return err;
+}
+
 static int reset_if_partial(struct pbft_store *st)
 {
 	const int ret = pbft_store_discard_partial(st);
@@ -423,6 +434,7 @@ static int load(struct pbft_store *st)
 		err = open_dbis(st, fresh);
 	if (!err)
 		err = fresh ? write_fresh(st) : check_identity(st) ?: reset_if_partial(st);
+	err = err ?: load_paging(st);
 	if (!err && !fresh)
 		err = pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
 		      pbft_store_load_tree(st, NULL, &st->tree) ?:

@@ -356,7 +356,7 @@ int pbft_page_next(struct pbft_kv_reader *r, u32 page,
 		      !e->klen || e->klen > PBFT_STATE_KEY_MAX ||
 		      e->vlen > PBFT_KV_VALUE_MAX)
 		return -EBADMSG;
-	if (pbft_tree_page_of(pbft_tree_page_space(page), e->key, e->klen) != page)
+	if (!pbft_tree_may_hold(page, e->key, e->klen))
 		return -EBADMSG;
 	if (prev->key &&
 	    pbft_key_cmp(prev->key, prev->klen, e->key, e->klen) >= 0)
@@ -460,7 +460,7 @@ static int remove_entry(struct pbft_store *st, u32 page, const u8 *key, u32 klen
 	int err;
 
 	if (!klen || (session && klen != 4) ||
-	    pbft_tree_page_of(pbft_tree_page_space(page), key, klen) != page)
+	    pbft_tree_page_of(st->paging, pbft_tree_page_space(page), key, klen) != page)
 		return 0;
 	if (!session)
 		return pbft_store_del(st, st->kv, key, klen);

@@ -137,10 +137,11 @@ static MDB_dbi table_of(const struct pbft_store *st, enum pbft_scrub_table table
  * Return the Merkle tree page of the record @key in @table. A stored reply belongs to the same page
  * as its client's session.
  */
-static u32 entry_page(enum pbft_scrub_table table, const u8 *key, u32 klen)
+static u32 entry_page(const struct pbft_store *st, enum pbft_scrub_table table, const u8 *key,
+		      u32 klen)
 {
-	return pbft_tree_page_of(table == PBFT_SCRUB_KEYS ? PBFT_SPACE_KV :
-							    PBFT_SPACE_SESSION,
+	return pbft_tree_page_of(st->paging,
+				 table == PBFT_SCRUB_KEYS ? PBFT_SPACE_KV : PBFT_SPACE_SESSION,
 				 key, table == PBFT_SCRUB_KEYS ? klen : min(klen, 4u));
 }
 
@@ -161,7 +162,7 @@ static int is_indexed(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table
 	    (table == PBFT_SCRUB_SESSIONS && klen != 4) ||
 	    (table == PBFT_SCRUB_REPLIES && klen != 5))
 		return 0;
-	pbft_leaf_key(&lk, entry_page(table, key, klen), key,
+	pbft_leaf_key(&lk, entry_page(st, table, key, klen), key,
 		      table == PBFT_SCRUB_KEYS ? klen : 4);
 	err = pbft_store_get(st, txn, st->leaf, lk.b, lk.len, &v);
 	return err == -ENOENT ? 0 : err ? err : 1;
@@ -244,7 +245,7 @@ static int walk_entry(struct pbft_store *st, const struct pbft_snapshot *s,
 	 */
 	if (ret < 0 && ret != -EIO)
 		return ret;
-	bad(arg, entry_page(w->table, w->key, w->klen), ret > 0);
+	bad(arg, entry_page(st, w->table, w->key, w->klen), ret > 0);
 	return 0;
 }
 
@@ -267,7 +268,7 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 			 * The keys are out of order, and we cannot tell which page is damaged.
 			 * Report unrepaired damage in the page of the last good key.
 			 */
-			bad(arg, entry_page(w->table, w->key, w->klen), false);
+			bad(arg, entry_page(st, w->table, w->key, w->klen), false);
 			rc = MDB_NOTFOUND;
 			break;
 		}
@@ -280,7 +281,7 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 	if (err)
 		return err;
 	if (rc && rc != MDB_NOTFOUND)
-		bad(arg, entry_page(w->table, w->key, w->klen), false);
+		bad(arg, entry_page(st, w->table, w->key, w->klen), false);
 	if (rc)
 		next_table(w);
 	return w->table < PBFT_SCRUB_TABLES;

@@ -20,7 +20,7 @@ void pbft_store_session_damaged(struct pbft_store *st, u32 client)
 	u8 key[4];
 
 	pbft_be32(key, client);
-	__set_bit(pbft_tree_page_of(PBFT_SPACE_SESSION, key, sizeof(key)), st->dirty);
+	__set_bit(pbft_tree_page_of(st->paging, PBFT_SPACE_SESSION, key, sizeof(key)), st->dirty);
 }
 
 u32 pbft_store_key_owner(const struct pbft_store *st, u32 client)

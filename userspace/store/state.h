@@ -214,6 +214,7 @@ struct pbft_store {
 	struct pbft_tree tree;		/* Merkle tree; stale for the pages in @dirty */
 	/* The state digest uses homomorphic hashes (state format 2). */
 	bool summed;
+	enum pbft_paging paging;
 	struct pbft_sums *sums;		/* homomorphic page hashes; NULL: not loaded */
 	DECLARE_BITMAP(dirty, PBFT_TREE_PAGES);
 	/*

@@ -83,8 +83,8 @@ int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, 
 	 * same page, which is chosen by the client id at the start of their keys.
 	 */
 	w.page = table == PBFT_TABLE_KV ?
-			 pbft_tree_page_of(PBFT_SPACE_KV, key->mv_data, key->mv_size) :
-			 pbft_tree_page_of(PBFT_SPACE_SESSION, key->mv_data, sizeof(u32));
+			 pbft_tree_page_of(st->paging, PBFT_SPACE_KV, key->mv_data, key->mv_size) :
+			 pbft_tree_page_of(st->paging, PBFT_SPACE_SESSION, key->mv_data, sizeof(u32));
 	err = pbft_undo_add(st, table, key, w.old) ?: table == PBFT_TABLE_KV ? update_sum(&w) : 0;
 	if (err)
 		return err;

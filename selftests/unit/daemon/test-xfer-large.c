@@ -188,7 +188,8 @@ static void fill_page(struct pbft_store *st, u32 count, u32 stride, u32 size, u8
 
 	keys = realloc(keys, max(count, known) * sizeof(*keys));
 	for (; known < count; candidate++)
-		if (pbft_tree_page_of(PBFT_SPACE_KV, &candidate, sizeof(candidate)) == PAGE)
+		if (pbft_tree_page_of(PBFT_PAGING_HASHED, PBFT_SPACE_KV, &candidate,
+				      sizeof(candidate)) == PAGE)
 			keys[known++] = candidate;
 	for (u32 i = 0; !err && i < count; i += stride) {
 		const struct pbft_log_head head = { .seq = st->head.seq + 1 };

@@ -36,7 +36,7 @@ static void test_replaced(void)
 {
 	struct pbft_store *right = test_store("x-right", 0);
 	struct pbft_store *wrong = test_store("x-wrong", 1);
-	u32 page = pbft_tree_page_of(PBFT_SPACE_KV, "large-0", 7);
+	u32 page = pbft_tree_page_of(PBFT_PAGING_HASHED, PBFT_SPACE_KV, "large-0", 7);
 	struct pbft_digest root;
 	struct datagram before;
 	const struct datagram *d;

@@ -86,7 +86,7 @@ static void test_vector(void)
 {
 	static const u8 want[] = { 0xf2, 0x4a, 0x8a, 0xc7, 0xc4, 0x5d, 0x4e, 0x6b };
 	struct pbft_store *st = store("vector", true);
-	const u32 page = pbft_tree_page_of(PBFT_SPACE_KV, "key", 3);
+	const u32 page = pbft_tree_page_of(PBFT_PAGING_HASHED, PBFT_SPACE_KV, "key", 3);
 
 	must(st, pbft_wcache_put(st, PBFT_TABLE_KV, "key", 3, "value", 5));
 	checkpoint(st);
@@ -272,7 +272,7 @@ int main(void)
 {
 	test_begin();
 	for (u32 key = 0, n = 0; n < N_COLLIDING; key++)
-		if (pbft_tree_page_of(PBFT_SPACE_KV, &key, 4) == PAGE)
+		if (pbft_tree_page_of(PBFT_PAGING_HASHED, PBFT_SPACE_KV, &key, 4) == PAGE)
 			colliding[n++] = key;
 	test_vector();
 	test_cost();

@@ -78,7 +78,8 @@ static bool old_keys_are_valid(struct pbft_install *in, struct stream *s)
 			break;
 		valid = (!last.key || compare(&last, &s->old) < 0) &&
 			(test_bit(s->page, in->st->sound) ||
-			 pbft_tree_page_of(PBFT_SPACE_KV, s->old.key, s->old.klen) == s->page);
+			 pbft_tree_page_of(in->st->paging, PBFT_SPACE_KV, s->old.key,
+					   s->old.klen) == s->page);
 	}
 	pbft_walk_end(&s->walk);
 	s->walk.cur = NULL;

@@ -233,7 +233,7 @@ static int drop_extra(const struct repair *r, const void *data, u64 len)
 		const u8 *key = lk.b + 2;
 		u32 klen = lk.len - 2;
 		bool ours = klen && (!session || klen == 4) &&
-			    pbft_tree_page_of(pbft_tree_page_space(r->page), key,
+			    pbft_tree_page_of(r->st->paging, pbft_tree_page_space(r->page), key,
 					      klen) == r->page;
 
 		if (in_page(&copy, &more, key, klen) || (ours && !r->whole))

@@ -30,7 +30,8 @@ static int has_leaf(struct pbft_store *st, const struct table *t, const MDB_val 
 
 	if (!k->mv_size || k->mv_size < klen || klen > PBFT_LEAF_KEY_MAX - 2)
 		return 0;
-	pbft_leaf_key(&lk, pbft_tree_page_of(t->space, k->mv_data, klen), k->mv_data, klen);
+	pbft_leaf_key(&lk, pbft_tree_page_of(st->paging, t->space, k->mv_data, klen),
+		      k->mv_data, klen);
 	err = pbft_store_get(st, st->txn, st->leaf, lk.b, lk.len, &v);
 	return err == -ENOENT ? 0 : err ? err : 1;
 }
@@ -46,7 +47,8 @@ static bool leaf_in_right_page(struct pbft_store *st, const MDB_val *k)
 	if (page >= PBFT_TREE_PAGES)
 		return false;
 	if (k->mv_size > 2 && k->mv_size <= PBFT_LEAF_KEY_MAX &&
-	    pbft_tree_page_of(pbft_tree_page_space(page), b + 2, k->mv_size - 2) == page)
+	    pbft_tree_page_of(st->paging, pbft_tree_page_space(page), b + 2,
+			      k->mv_size - 2) == page)
 		return true;
 	__set_bit(page, st->dirty);
 	return false;

@@ -147,7 +147,8 @@ void pbft_tree_init(struct pbft_tree *t, bool summed)
 	pbft_tree_build(t, NULL);
 }
 
-u32 pbft_tree_page_of(enum pbft_tree_space space, const void *key, u32 klen)
+u32 pbft_tree_page_of(enum pbft_paging paging, enum pbft_tree_space space, const void *key,
+		      u32 klen)
 {
 	const u8 tag = space;
 	const struct pbft_iov iov[] = {
@@ -160,6 +161,14 @@ u32 pbft_tree_page_of(enum pbft_tree_space space, const void *key, u32 klen)
 	pbft_hash(&d, iov, ARRAY_SIZE(iov));
 	return space * PBFT_TREE_SPACE_PAGES +
 	       (d.b[0] | (u32)d.b[1] << 8) % PBFT_TREE_SPACE_PAGES;
+}
+
+bool pbft_tree_may_hold(u32 page, const void *key, u32 klen)
+{
+	const enum pbft_tree_space space = pbft_tree_page_space(page);
+
+	return pbft_tree_page_of(PBFT_PAGING_MVCC, space, key, klen) == page ||
+	       pbft_tree_page_of(PBFT_PAGING_HASHED, space, key, klen) == page;
 }
 
 static u8 *sum_reserve(struct pbft_page_sum *s, size_t len)

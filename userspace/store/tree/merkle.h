@@ -121,8 +121,22 @@ static inline bool pbft_tree_summed(const struct pbft_tree *t)
 	return t->page[0].summed;
 }
 
+/* The rule that assigns keys to pages. It follows from the name of the state's service. */
+enum pbft_paging {
+	PBFT_PAGING_HASHED,
+	PBFT_PAGING_MVCC,
+};
+
+static inline enum pbft_paging pbft_paging_of(const char *service)
+{
+	return strcmp(service, "mvcc") ? PBFT_PAGING_HASHED : PBFT_PAGING_MVCC;
+}
+
 /* Return the page, from 0 to PBFT_TREE_PAGES - 1, that the entry with @key belongs to. */
-u32 pbft_tree_page_of(enum pbft_tree_space space, const void *key, u32 klen);
+u32 pbft_tree_page_of(enum pbft_paging paging, enum pbft_tree_space space, const void *key,
+		      u32 klen);
+/* Does @key belong to @page under any rule? The page's digest settles the rest. */
+bool pbft_tree_may_hold(u32 page, const void *key, u32 klen);
 
 static inline enum pbft_tree_space pbft_tree_page_space(u32 page)
 {
