@@ -29,7 +29,7 @@ fill()
 	cp cluster/cluster.conf . && cp cluster/client.key keys/client-100.key
 	for n in 0 1 2 3; do pbftctl join "$(bundle $n)" --userspace --dir m$n >cmd.$n; done
 	start_machines
-	logs 0 'cluster version is now 3' && mvcc-bench fill "$KEYS" && stop 0 1 2 3 && cd ..
+	logs 0 'cluster version is now' && mvcc-bench fill "$KEYS" && stop 0 1 2 3 && cd ..
 }
 
 fill || exit

@@ -67,6 +67,7 @@ struct pbft_apply {
 	/* The last batch that this process has begun, and st->installs at that time. */
 	u64 last_seq;
 	u32 last_installs;
+	u32 version;		/* the cluster version that was enabled before that batch */
 	struct pbft_budget budget;
 	struct pbft_holders holders;
 };

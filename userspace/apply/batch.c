@@ -375,23 +375,24 @@ static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head
 }
 
 /*
- * Find out whether the budgets of cluster version 3 apply to the next batch. Once they do, the
- * state is consulted again only after a rollback or a state transfer.
+ * Find out which cluster version applies to the next batch. Once it is the highest, the state is
+ * consulted again only after a rollback or a state transfer.
  */
-static int load_budgets(struct pbft_store *st)
+static int load_version(struct pbft_store *st)
 {
 	struct pbft_apply *a = st->apply;
 	const bool continues = a->last_seq == st->head.seq && a->last_installs == st->installs;
-	u32 version;
 	int err;
 
 	a->last_seq = st->head.seq + 1;
 	a->last_installs = st->installs;
-	if (continues && a->budget.enforced)
+	if (continues && a->version == PBFT_CLUSTER_VERSION_MAX)
 		return 0;
-	err = pbft_store_enabled_version(st, NULL, &version);
-	a->budget.enforced = version >= 3;
-	return err ?: a->budget.enforced || a->holders.count ? pbft_results_load(st) : 0;
+	err = pbft_store_enabled_version(st, NULL, &a->version);
+	if (err || (continues && a->budget.enforced))
+		return err;
+	a->budget.enforced = a->version >= PBFT_VERSION_BUDGETS;
+	return a->budget.enforced || a->holders.count ? pbft_results_load(st) : 0;
 }
 
 int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
@@ -409,7 +410,7 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 					st->opts.dir, (unsigned long long)head->seq,
 					(unsigned long long)st->head.seq);
 	err = pbft_store_members_batch(st, head) ?: pbft_store_limit_load(st) ?:
-	      pbft_store_version_batch(st) ?: load_budgets(st) ?:
+	      pbft_store_version_batch(st) ?: load_version(st) ?:
 	      execute_batch(st, head, reqs, count, res);
 	if (!err)
 		st->head = *head;

@@ -29,7 +29,7 @@ static int mark_if_enabled(struct pbft_store *st)
 	u32 version;
 	const int err = pbft_store_enabled_version(st, NULL, &version);
 
-	return err || !version ? err : pbft_store_mark_unanimous(st);
+	return err || !version ? err : pbft_store_mark_unanimous(st, version);
 }
 
 static int update_state_format(struct pbft_store *st)

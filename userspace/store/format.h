@@ -17,7 +17,12 @@
 #define PBFT_VERSION_SUMMED	2	/* the cluster version from which the state has format 2 */
 /* The first cluster version that changes results, and thus needs the votes of all voters. */
 #define PBFT_VERSION_UNANIMOUS	3
-#define PBFT_CLUSTER_VERSION_MAX 3	/* the highest version that this release knows */
+/* The versions with which rules begin: see Documentation/internals/cluster-version.rst. */
+#define PBFT_VERSION_BUDGETS	3
+#define PBFT_VERSION_RETENTION	3
+#define PBFT_VERSION_MVCC_LIMITS 3	/* long keys, large deletions, fair expiry, full stores */
+#define PBFT_VERSION_MVCC_SCALE	4	/* events in sequence, a clock that sleeps, no waiting */
+#define PBFT_CLUSTER_VERSION_MAX 4	/* the highest version that this release knows */
 
 /*
  * Get the cluster version whose rules the state in @view follows, or 0 if it is below
@@ -27,8 +32,8 @@ int pbft_store_enabled_version(struct pbft_store *st, const struct pbft_view *vi
 int pbft_store_enable_version(struct pbft_store *st, u32 version);
 /* Remove the version from the front of a state's service @name. Return it, or 0 if there is none. */
 u32 pbft_strip_version(MDB_val *name);
-/* Durably keep releases that lack PBFT_CLUSTER_VERSION_MAX from opening the database. */
-int pbft_store_exclude_older(struct pbft_store *st);
+/* Durably keep releases that lack cluster version @version from opening the database. */
+int pbft_store_exclude_older(struct pbft_store *st, u32 version);
 
 /*
  * Update the formats of state and database in the open transaction if the cluster version requires

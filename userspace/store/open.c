@@ -28,8 +28,13 @@
  * digest in state format 1 (format.h). It records the service's name, unless that is kv.
  */
 #define FORMAT_VERSIONED 4
-/* Like FORMAT_SUMMED, for a replica that has voted for cluster version 3 or whose state has it. */
+/*
+ * Like FORMAT_SUMMED, for a replica that has voted for cluster version 3 or whose state has it.
+ * Each later cluster version has the next format.
+ */
 #define FORMAT_UNANIMOUS 5
+#define FORMAT_OF(version) (FORMAT_UNANIMOUS + (version) - PBFT_VERSION_UNANIMOUS)
+#define FORMAT_MAX	FORMAT_OF(PBFT_CLUSTER_VERSION_MAX)
 /* open_env() maps eight times --map-size of address space, plus SPACE_MORE bytes. */
 #define SPACE_MORE	((size_t)64 << 30)
 #define SPACE_MAX	((size_t)1 << 46)
@@ -135,37 +140,43 @@ static int write_identity(struct pbft_store *st, u32 format)
 	return pbft_store_put(st, st->meta, "id", 2, &rec, sizeof(rec));
 }
 
-static bool has_format(struct pbft_store *st, u32 format)
+/* Return the database's format, or 0 if it has none yet. */
+static u32 stored_format(struct pbft_store *st)
 {
 	MDB_val v;
 
-	return !pbft_store_get(st, st->txn, st->meta, "id", 2, &v) &&
-	       v.mv_size == sizeof(struct id_rec) &&
-	       le32_to_cpu(((const struct id_rec *)v.mv_data)->version) == format;
+	if (pbft_store_get(st, st->txn, st->meta, "id", 2, &v) || v.mv_size != sizeof(struct id_rec))
+		return 0;
+	return le32_to_cpu(((const struct id_rec *)v.mv_data)->version);
 }
 
 int pbft_store_write_identity(struct pbft_store *st)
 {
-	const u32 marked = st->summed ? FORMAT_UNANIMOUS : FORMAT_VERSIONED;
+	const u32 format = stored_format(st);
+	const bool marked = st->summed ? format >= FORMAT_UNANIMOUS : format == FORMAT_VERSIONED;
 
-	return write_identity(st, has_format(st, marked) ? marked : st->summed ? FORMAT_SUMMED :
+	return write_identity(st, marked ? format : st->summed ? FORMAT_SUMMED :
 				  pbft_store_is_kv(st) ? FORMAT_KV : FORMAT_SERVICE);
 }
 
 int pbft_store_mark_versioned(struct pbft_store *st)
 {
-	return has_format(st, FORMAT_VERSIONED) ? 0 : write_identity(st, FORMAT_VERSIONED) ?: 1;
+	return stored_format(st) == FORMAT_VERSIONED ? 0 : write_identity(st, FORMAT_VERSIONED) ?: 1;
 }
 
-int pbft_store_mark_unanimous(struct pbft_store *st)
+/* A fetched state with an unknown version is refused, and must not lock this release out. */
+int pbft_store_mark_unanimous(struct pbft_store *st, u32 version)
 {
-	return has_format(st, FORMAT_UNANIMOUS) ? 0 : write_identity(st, FORMAT_UNANIMOUS);
+	const u32 format = min_t(u32, FORMAT_OF(version), FORMAT_MAX);
+
+	return stored_format(st) >= format ? 0 : write_identity(st, format);
 }
 
-int pbft_store_exclude_older(struct pbft_store *st)
+int pbft_store_exclude_older(struct pbft_store *st, u32 version)
 {
-	return has_format(st, FORMAT_UNANIMOUS) ? 0 :
-	       pbft_store_begin(st) ?: pbft_store_mark_unanimous(st) ?: pbft_store_commit(st);
+	return stored_format(st) >= FORMAT_OF(version) ? 0 :
+	       pbft_store_begin(st) ?: pbft_store_mark_unanimous(st, version) ?:
+	       pbft_store_commit(st);
 }
 
 int pbft_store_identity(struct pbft_store *st, u64 *cluster, u32 *epoch)
@@ -196,12 +207,12 @@ static int check_identity(struct pbft_store *st)
 	if (err || v.mv_size != sizeof(*rec) ||
 	    memcmp(rec->magic, FORMAT_MAGIC, sizeof(rec->magic)))
 		return refuse(st, -EINVAL, "this is not a database of pbftd");
-	if (le32_to_cpu(rec->version) < FORMAT_KV || le32_to_cpu(rec->version) > FORMAT_UNANIMOUS)
+	if (le32_to_cpu(rec->version) < FORMAT_KV || le32_to_cpu(rec->version) > FORMAT_MAX)
 		return pbft_store_error(st, -EINVAL, "%s: the database has format %u, this program knows formats %u to %u",
 					o->dir, le32_to_cpu(rec->version), FORMAT_KV,
-					FORMAT_UNANIMOUS);
+					FORMAT_MAX);
 	st->summed = le32_to_cpu(rec->version) == FORMAT_SUMMED ||
-		     le32_to_cpu(rec->version) == FORMAT_UNANIMOUS;
+		     le32_to_cpu(rec->version) >= FORMAT_UNANIMOUS;
 	named = le32_to_cpu(rec->version) >= FORMAT_SUMMED ?
 		!pbft_store_get(st, st->txn, st->meta, "service", 7, &v) :
 		le32_to_cpu(rec->version) == FORMAT_SERVICE;

@@ -269,8 +269,8 @@ int pbft_store_write_identity(struct pbft_store *st);
  * already, or -errno.
  */
 int pbft_store_mark_versioned(struct pbft_store *st);
-/* The same for cluster version 3, and a state of format 2. Return 0 or -errno. */
-int pbft_store_mark_unanimous(struct pbft_store *st);
+/* The same for a @version of 3 or above, and a state of format 2. Return 0 or -errno. */
+int pbft_store_mark_unanimous(struct pbft_store *st, u32 version);
 /*
  * Write a record directly to LMDB. This and pbft_store_reserve() bypass the write-back cache, and
  * need pbft_store_begin() first. Operations are executed through cache.h instead.

@@ -214,7 +214,7 @@ def upgrade(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> Non
 
 def await_version_3(monitor: Monitor) -> None:
     monitor.wait("cluster version 3", lambda: any(
-        "the cluster version is now 3" in machine.log.read_text(errors="replace")
+        "the cluster version is now" in machine.log.read_text(errors="replace")
         for machine in monitor.cluster.machines), 0.2)
 
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Tests the votes that enable cluster version 3, and what keeps older releases out afterwards. */
+/* Tests the votes that enable a cluster version, and what keeps older releases out afterwards. */
 #include "../kvstore.h"
 #include "../tap.h"
 #include "apply/cluster_version.h"
@@ -81,6 +81,13 @@ static void voting(void)
 	ok(committed_format() == 5, "a database with version 3 gets format 5, even without our vote");
 	begin("voting");
 	ok(st->summed && has(3, 3) && !pbft_store_check_state(st), "such a database opens again");
+	offer(0x7, 4);
+	ok(has(4, 3) && committed_format() == 5, "version 4 waits for the last voter too");
+	offer(0x8, 4);
+	ok(has(4, 4) && committed_format() == 6, "a database with version 4 gets format 6");
+	begin("voting");
+	ok(st->summed && has(4, 4) && !pbft_store_exclude_older(st, 3) && committed_format() == 6,
+	   "it opens again, and its format never falls");
 	ok(offer(0xf, PBFT_CLUSTER_VERSION_MAX + 1) == -EINVAL && strstr(st->err, "upgrade"),
 	   "execution stops where the log enables an unknown version");
 }
@@ -111,7 +118,7 @@ static bool strips(const char *text, u32 version, const char *rest)
 static void marks(void)
 {
 	begin("marks");
-	ok(!pbft_store_exclude_older(st) && has(1, 0) && !pbft_store_set_epoch(st, 2, 1) &&
+	ok(!pbft_store_exclude_older(st, 3) && has(1, 0) && !pbft_store_set_epoch(st, 2, 1) &&
 	   committed_format() == 5, "the mark before a vote changes no rule, and outlasts the epoch");
 	pbft_store_enable_version(st, PBFT_CLUSTER_VERSION_MAX + 1);
 	ok(pbft_store_check_state(st) == -EINVAL && strstr(st->err, "upgrade"),

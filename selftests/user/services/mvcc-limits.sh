@@ -12,7 +12,7 @@ quiet() { as "$@" >out; }
 stem=$(printf 'own/%04091d' 0)
 
 join_all
-logs 0 'the cluster version is now 3'
+logs 0 'the cluster version is now'
 { agree allow tenant write own/ allow tenant write '{' && ctl invite own --client --role tenant &&
 	ctl join cluster/own.bundle --dir own; } || bail "there is no role: $(cat err)"
 

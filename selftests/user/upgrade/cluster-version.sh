@@ -1,13 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Cluster version 3 changes results. It begins only when no voter runs release a8125e34, which
-# afterwards refuses the databases and the state.
+# Cluster versions 3 and 4 change results. Each begins only when no voter runs the release before
+# it, a8125e34 or e3f5b443, which afterwards refuses the databases and the state.
 # shellcheck source=selftests/user/lib.sh disable=SC2119,SC2317
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"
 
-has_version() { logs "$1" 'the cluster version is now 3'; }
+has_version() { logs "$1" 'the cluster version is now '"${2:-4}"; }
 head_has() { pbftd --dump-head --db "$1" --service mvcc | grep -qx "$2"; }
 
 # run_with PROGRAMS I: start machine I with the daemon in this directory. An upgraded cluster
@@ -22,13 +22,13 @@ restores()
 }
 
 join_all
-for n in 0 1 2 3; do check "machine $n of a new cluster gets version 3" has_version $n; done
+for n in 0 1 2 3; do check "machine $n of a new cluster gets version 4" has_version $n; done
 agree rekey && votes 0 1 2 3
 stop 0 1 2 3
 ctl snapshot save "$(db 0)" snapshot || bail "no snapshot: $(cat err)"
 restores 2
-check "a restore keeps the version" head_has restored.2 'version 3'
-restores 1 && head_has restored.1 'seq 0' && ! head_has restored.1 'version 3'
+check "a restore keeps the version" head_has restored.2 'version 4'
+restores 1 && head_has restored.1 'seq 0' && ! head_has restored.1 'version .*'
 ok $? "a restore in state format 1 drops it"
 
 if ! build_release a8125e34; then
@@ -36,7 +36,7 @@ if ! build_release a8125e34; then
 	done_testing
 fi
 check "the old release refuses a restored database" \
-	exits 1 'has format 5' "$old/pbftd" --dump-head --db restored.2 --service mvcc
+	exits 1 'has format 6' "$old/pbftd" --dump-head --db restored.2 --service mvcc
 "$old/pbftd" --dump-head --check --db restored.1 --service mvcc >out
 ok $? "it opens one that was restored in state format 1"
 
@@ -67,11 +67,21 @@ check "no digest has differed" [ -z "$(grep -l 'digest mismatch' log.?)" ]
 stop 1
 run_with "$old" 1
 check "a machine can return to the old release while a voter has it" votes 1
-for n in 1 3; do stop $n && run_with "$bin" $n && votes $n; done
-for n in 0 1 2 3; do check "after the last upgrade, machine $n gets version 3" has_version $n; done
+oldest=$old
+build_release e3f5b443 || bail "this tree lacks release e3f5b443"
+for n in 1 3; do stop $n && run_with "$old" $n && votes $n; done
+for n in 0 1 2 3; do check "beside e3f5b443, machine $n gets version 3" has_version $n 3; done
+for n in $(seq 20); do app put more "$n"; done
+votes 0 1 2 3 && [ -z "$(grep -l 'digest mismatch\|version is now 4' log.?)" ]
+ok $? "version 4 waits for e3f5b443, and no digest differs"
+stop 0
+run_with "$old" 0
+check "a machine can return to that release meanwhile" votes 0
+for n in 0 1 3; do stop $n && run_with "$bin" $n && votes $n; done
+for n in 0 1 2 3; do check "after the last upgrade, machine $n gets version 4" has_version $n; done
 
 ctl invite "$(machine 4)" && pbftctl join "$(bundle 4)" --userspace --dir m4 >command.4 &&
-	run_with "$old" 4
+	run_with "$oldest" 4
 too_old() { ! ctl doctor "$(db 0)" --time 1 && grep -q 'replica 4, runs release 0.1.0' out; }
 shows() { ctl cluster "$(db 0)" && grep -q "^ 4 .* standby .* $1\$" out; }
 check "doctor reports an old standby" within 120 too_old
@@ -82,15 +92,15 @@ check "an upgrade cures that" within 120 ctl doctor "$(db 0)" --time 1
 for n in $(seq 40); do app put more "$n"; done
 stop 3
 run_with "$old" 3
-check "the old release refuses the database" logs 3 'has format 5'
+check "the old release refuses the database" logs 3 'has format 6'
 within 120 gone "$(cat pid.3)"
 find "$(db 3)" -maxdepth 1 -type f -delete
 run_with "$old" 3
-check "without a database, it refuses the state of the others" logs 3 'have the service v3:mvcc'
+check "without a database, it refuses the state of the others" logs 3 'have cluster version 4'
 within 120 gone "$(cat pid.3)"
 run_with "$bin" 3
 check "the new release fetches that state" votes 3
 stop 3
 check "the fetched state keeps the old release out too" \
-	exits 1 'has format 5' "$old/pbftd" --dump-head --db "$(db 3)" --service mvcc
+	exits 1 'has format 6' "$old/pbftd" --dump-head --db "$(db 3)" --service mvcc
 done_testing

@@ -1,29 +1,30 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # Until cluster version 3 is enabled, this tree and release a8125e34 compute the same results and
-# state digests from random logs. SEED=N repeats a run.
+# state digests from random logs. So do this tree and e3f5b443 until version 4. SEED=N repeats a run.
 # shellcheck source=selftests/user/lib.sh disable=SC2317
 . "${0%/*}/../lib.sh"
 
 here=$USER_TEST/selftests/user/upgrade
 seed=${SEED:-$(date +%s)}
 
-same() { python3 -B "$here/same_results.py" ./execute-log "$bin/execute-log" "$seed" "$1"; }
+same() { python3 -B "$here/same_results.py" ./execute-log "$bin/execute-log" "$seed" "$@"; }
 
-# Link execute-log.c with the objects of the released daemon.
+# build_old [FLAG]: link execute-log.c with the objects of the released daemon.
 build_old()
 {
 	top=${old%/build/bin}
+	rm -f old.a
 	flock "$top.lock" \
 		find "$top/build/obj" -name '*.o' ! -path '*/userspace/tools/*' ! -path '*/userspace/gateway/*' \
 		-exec ar qcsT old.a {} + &&
-		cc -D_GNU_SOURCE -DRELEASE_A8125E34 -I"$top/userspace/include" -I"$top/uapi" -I"$top/kmod" \
+		cc -D_GNU_SOURCE "$@" -I"$top/userspace/include" -I"$top/uapi" -I"$top/kmod" \
 			-I"$top/userspace" -o execute-log "$here/execute-log.c" \
 			"$top/selftests/members/fixture.c" old.a -llmdb -linih -lcrypto -lseccomp -lpthread -lm
 }
 
 build_release a8125e34 || skip_all "this tree has no history"
-build_old || bail "execute-log.c cannot be built with the release"
+build_old -DRELEASE_A8125E34 || bail "execute-log.c cannot be built with the release"
 diag "SEED=$seed"
 check "all operations, votes and changes of roles, before and after a restore" same mixed
 check "a full store, in state format 1" same full
@@ -31,4 +32,8 @@ check "pages, deletions and leases at their limits" same large
 check "the service kv" same kv
 check "plain operations on the service redis" same redis
 check "the comparison fails once version 3 is enabled" exits 1 'the releases differ' same switched
+
+{ build_release e3f5b443 && build_old; } || bail "execute-log.c cannot be built with e3f5b443"
+check "version 3: all operations, before and after a restore" same mixed 3
+check "version 3: large deletions and a long lease" same deferred 3
 done_testing

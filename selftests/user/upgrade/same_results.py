@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
-"""same_results.py OLD NEW SEED CASE: give two builds of execute-log.c one log, and compare them."""
+"""same_results.py OLD NEW SEED CASE [VERSION]: give two builds of execute-log.c one log, and
+compare them. VERSION is the cluster version that is enabled first.
+"""
 import subprocess
 import sys
 import tempfile
@@ -39,8 +41,11 @@ class Pair:
         self.succeeded: set[int] = set()
         self.clock = self.reads = 0
         assert self.change("").endswith(b"\1\0"), "the bootstrap is refused"
-        # Three offers make version 3 active, as in the last moment of an upgrade.
-        self.votes(b"cv", 3 if state_format == "2" else 1, 3)
+        self.version = int(sys.argv[5]) if sys.argv[5:] else 0
+        if self.version:
+            self.votes(b"cv", self.version)
+        # Three offers make the next version active, as in the last moment of an upgrade.
+        self.votes(b"cv", max(3, self.version + 1) if state_format == "2" else 1, 3)
 
     def send(self, kind: bytes, data: bytes = b"", client: int = 0, number: int = 0) -> None:
         for store in self.old, self.new:
@@ -136,7 +141,7 @@ def mixed(pair: Pair) -> None:
     pair.run(1000)
     pair.send(b"s")
     pair.run(500)
-    assert pair.ops.revision > 10**15 and pair.clock > 20000
+    assert pair.ops.revision > (10**12 if pair.version else 10**15) and pair.clock > 20000
     assert pair.succeeded == {*range(5, 12), *range(16, 22)}, pair.succeeded
 
 
@@ -176,6 +181,22 @@ def large(pair: Pair) -> None:
     pair.run(100)
 
 
+def deferred(pair: Pair) -> None:
+    pair.call(b"\x08\x06" + pack("<qq", 77, 3600))
+    pair.fill(77)
+    assert not pair.request(put(b"Bx", lease=77))
+    assert any(not pair.request(delete(b"B", b"C")) for _ in range(5))
+    poll = pack("<qIqq", 2, 0, 0, 0) + string(b"B") + string(b"C")
+    for _ in range(8):
+        pair.tick()
+        for op in (b"\x08\x09" + pack("<qB", 77, 1) + string(b""), b"\x08\x15\x80" + poll,
+                   b"\x08\x15\xc0" + poll, b"\x08\x07" + pack("<q", 77)):
+            pair.read(op)
+            pair.call(op)
+    pair.ops.keys += [b"B", b"B08000"]
+    pair.run(100)
+
+
 def switched(pair: Pair) -> None:
     pair.votes(b"cv", 3)
     pair.run(10)
@@ -186,7 +207,7 @@ def main() -> None:
         "mixed": (mixed, "mvcc", "2"), "full": (full, "mvcc", "1"), "large": (large, "mvcc", "2"),
         "kv": (lambda pair: pair.run(300), "kv", "2"),
         "redis": (lambda pair: pair.run(300), "redis", "2"),
-        "switched": (switched, "mvcc", "2")}[sys.argv[4]]
+        "deferred": (deferred, "mvcc", "2"), "switched": (switched, "mvcc", "2")}[sys.argv[4]]
     pair = Pair(service, state_format)
     case(pair)
     print(f"# {sum(pair.sent.values())} requests and {pair.reads} reads have equal results")

@@ -16,7 +16,8 @@
 struct logged {
 	u64 lacking, since;	/* the voters that the vote waits for, and since when */
 	bool done;		/* that has been logged */
-	bool unenabled;		/* the state has lacked our highest version since we started */
+	bool looked;		/* @enabled is known */
+	u32 enabled;		/* the enabled version when we last looked */
 };
 
 /*
@@ -52,7 +53,7 @@ static void log_waiting(struct pbft_proposal *p, const char *what, u64 lacking, 
 	struct logged *l = p->state;
 
 	if (lacking != l->lacking)
-		*l = (struct logged){ lacking, now, false, l->unenabled };
+		*l = (struct logged){ lacking, now, false, l->looked, l->enabled };
 	if (!lacking || l->done || now - l->since < NSEC_PER_SEC)
 		return;
 	l->done = true;
@@ -65,26 +66,32 @@ static bool has_offered(const struct pbft_proposal *p, const struct pbft_cluster
 }
 
 /*
- * Propose our highest version once all voters have announced it. Our vote promises that this
- * replica will follow the new rules, so first keep older releases from opening its database.
+ * Propose the highest version that all voters have announced. Our vote promises that this replica
+ * will follow the new rules, so first keep older releases from opening its database.
  */
 static int propose_highest(struct pbft_proposal *p, const struct pbft_cluster_version *is, u64 now)
 {
 	const struct pbft_backend *b = p->backend;
 	struct logged *l = p->state;
 	u64 lacking = 0;
-	u32 enabled;
+	u32 enabled, next;
 	int err = pbft_store_enabled_version(p->st, NULL, &enabled);
 
-	p->value = PBFT_CLUSTER_VERSION_MAX;
-	if (!err && enabled >= p->value && l->unenabled)
+	if (err)
+		return err;
+	if (l->looked && enabled > l->enabled)
 		pbft_log(LOG_NOTICE, "the cluster version is now %u; older releases can no longer use this database",
 			 enabled);
-	l->unenabled = enabled < p->value;
-	if (err || !l->unenabled)
-		return err;
-	for (u32 id = 0; id < b->voters.n; id++)
-		lacking |= (u64)(p->announce->version[id] < p->value) << id;
+	l->looked = true;
+	l->enabled = enabled;
+	if (enabled >= PBFT_CLUSTER_VERSION_MAX)
+		return 0;
+	next = max_t(u32, enabled + 1, PBFT_VERSION_UNANIMOUS);
+	p->value = PBFT_CLUSTER_VERSION_MAX;
+	for (u32 id = 0; id < b->voters.n; id++) {
+		lacking |= (u64)(p->announce->version[id] < next) << id;
+		p->value = min_t(u64, p->value, p->announce->version[id]);
+	}
 	if (lacking) {
 		log_waiting(p, "the next cluster version", lacking, MUST_UPGRADE, now);
 		return 0;
@@ -93,7 +100,7 @@ static int propose_highest(struct pbft_proposal *p, const struct pbft_cluster_ve
 		lacking |= (u64)(is->epoch != b->epoch || is->offer[id] < p->value) << id;
 	log_waiting(p, "the next cluster version", lacking,
 		    "its vote is missing, and older releases can no longer use this database", now);
-	err = pbft_store_exclude_older(p->st);
+	err = pbft_store_exclude_older(p->st, p->value);
 	/* If a change of the membership has kept the votes from taking effect, repeat ours. */
 	if (has_offered(p, is) && (lacking || p->st->members.next))
 		return err ?: PBFT_VOTE_UNDERSTOOD;

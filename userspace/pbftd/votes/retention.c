@@ -55,7 +55,8 @@ static int execute(struct pbft_op *op, const struct pbft_ballot *b)
 
 	if (err)
 		return err;
-	return s->retain && version >= 3 ? s->retain(op, b) : pbft_vote_refuse(op);
+	return s->retain && version >= PBFT_VERSION_RETENTION ? s->retain(op, b) :
+								pbft_vote_refuse(op);
 }
 
 static struct pbft_digest digest_of(const struct samples *s)
@@ -148,7 +149,7 @@ static int propose(struct pbft_proposal *p, u64 now)
 		      pbft_store_enabled_version(p->st, NULL, &version);
 		if (err)
 			return err;
-		if (version >= 3)
+		if (version >= PBFT_VERSION_RETENTION)
 			choose(p, &h, now);
 		r->sampled_at = now;
 	}

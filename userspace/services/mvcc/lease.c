@@ -325,7 +325,9 @@ static int expire_fairly(struct mvcc *m, u64 oldest)
 	u32 version;
 	int err = pbft_store_enabled_version(m->op->st, NULL, &version);
 
-	for (u64 share = 1; !err && version >= 3 && done != before; share *= 2) {
+	if (err || version < PBFT_VERSION_MVCC_LIMITS)
+		return err;
+	for (u64 share = 1; !err && done != before; share *= 2) {
 		before = done;
 		err = sweep(m, oldest, share, &done);
 	}

@@ -84,7 +84,7 @@ struct mvcc_deletion {
 struct mvcc {
 	struct pbft_op *op;
 	struct pbft_kv_writer *out;
-	bool v3;		/* the rules of cluster version 3 apply */
+	bool v3, v4;		/* the rules of these cluster versions apply */
 	u32 key_max;		/* the longest key that this operation can name */
 	struct mvcc_meta meta;
 	bool meta_changed;

@@ -138,17 +138,21 @@ int mvcc_first(struct mvcc *m, const struct mvcc_key *k, u32 prefix, MDB_val *ke
 	return ret > 0 ? 0 : ret ?: -ENOENT;
 }
 
-/* The budget knows the cluster version only once this process has begun a batch under it. */
+/*
+ * An ordered operation follows the version with which its batch has begun. A read goes by the state,
+ * which may be newer than the last batch that this process has executed.
+ */
 int mvcc_init(struct mvcc *m, struct pbft_op *op)
 {
-	const bool enforced = pbft_op_budget(op)->enforced;
-	u32 version = 0;
-	const int err = op->read && !enforced ? pbft_store_enabled_version(op->st, NULL, &version) : 0;
+	u32 version = op->st->apply->version;
+	const int err = op->read && version < PBFT_CLUSTER_VERSION_MAX ?
+			pbft_store_enabled_version(op->st, NULL, &version) : 0;
 
 	memset(m, 0, offsetof(struct mvcc, deletion));
 	m->op = op;
 	m->out = &op->result;
-	m->v3 = enforced || version >= 3;
+	m->v3 = version >= PBFT_VERSION_MVCC_LIMITS;
+	m->v4 = version >= PBFT_VERSION_MVCC_SCALE;
 	m->key_max = PBFT_MVCC_KEY_MAX;
 	m->revision = 1;
 	m->budget = MVCC_PAGE_WORK;

@@ -34,7 +34,7 @@ int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
 	mvcc_put(m->out, m->meta.compacted, 8);
 	mvcc_put(m->out, m->op->st->used, 8);
 	mvcc_put(m->out, ret ? resume : 0, 8);
-	if (version >= 3)
+	if (version >= PBFT_VERSION_MVCC_LIMITS)
 		mvcc_put(m->out, mvcc_is_full(m), 1);
 	if (m->op->role)
 		mvcc_put(m->out, m->op->role->digest, 8);
