@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
+#include <errno.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -14,7 +16,9 @@ struct pbft_worker {
 	int (*fn)(void *arg);
 	void *arg;
 	pthread_t thread;
-	bool started;
+	bool has_thread;
+	bool started;		/* a call has begun, and has not been collected */
+	sem_t wake;		/* posted to begin a call or, without @started, to end the thread */
 	int fd;
 	int result;
 	atomic_bool finished;
@@ -24,14 +28,16 @@ static void *run(void *arg)
 {
 	struct pbft_worker *w = arg;
 
-	w->result = w->fn(w->arg);
-	atomic_store(&w->finished, true);
-	eventfd_write(w->fd, 1);
+	while (!TEMP_FAILURE_RETRY(sem_wait(&w->wake)) && w->started) {
+		w->result = w->fn(w->arg);
+		atomic_store(&w->finished, true);
+		eventfd_write(w->fd, 1);
+	}
 	return NULL;
 }
 
 /* Start the thread with all signals blocked except SIGBUS and SIGSEGV, which faults raise. */
-bool pbft_worker_start(struct pbft_worker *w)
+static bool create_thread(struct pbft_worker *w)
 {
 	pthread_attr_t attr;
 	sigset_t all;
@@ -41,12 +47,21 @@ bool pbft_worker_start(struct pbft_worker *w)
 	sigdelset(&all, SIGSEGV);
 	if (pthread_attr_init(&attr))
 		return false;
-	atomic_store(&w->finished, false);
-	w->started = !pthread_attr_setstacksize(&attr, STACK_BYTES) &&
-		     !pthread_attr_setsigmask_np(&attr, &all) &&
-		     !pthread_create(&w->thread, &attr, run, w);
+	w->has_thread = !pthread_attr_setstacksize(&attr, STACK_BYTES) &&
+			!pthread_attr_setsigmask_np(&attr, &all) &&
+			!pthread_create(&w->thread, &attr, run, w);
 	pthread_attr_destroy(&attr);
-	return w->started;
+	return w->has_thread;
+}
+
+bool pbft_worker_start(struct pbft_worker *w)
+{
+	if (!w->has_thread && !create_thread(w))
+		return false;
+	atomic_store(&w->finished, false);
+	w->started = true;
+	sem_post(&w->wake);
+	return true;
 }
 
 struct pbft_worker *pbft_worker_new(int (*fn)(void *arg), void *arg)
@@ -56,6 +71,7 @@ struct pbft_worker *pbft_worker_new(int (*fn)(void *arg), void *arg)
 	if (!w)
 		return NULL;
 	*w = (struct pbft_worker){ .fn = fn, .arg = arg, .fd = eventfd(0, EFD_CLOEXEC) };
+	sem_init(&w->wake, 0, 0);
 	if (w->fd >= 0)
 		return w;
 	free(w);
@@ -68,6 +84,9 @@ void pbft_worker_free(struct pbft_worker *w)
 		return;
 	if (w->started)
 		pbft_worker_collect(w);
+	if (w->has_thread && !sem_post(&w->wake))
+		pthread_join(w->thread, NULL);
+	sem_destroy(&w->wake);
 	close(w->fd);
 	free(w);
 }
@@ -86,8 +105,9 @@ int pbft_worker_collect(struct pbft_worker *w)
 {
 	eventfd_t count;
 
-	pthread_join(w->thread, NULL);
+	/* The read sleeps until the call has ended. Loading @finished makes its writes visible. */
+	while (eventfd_read(w->fd, &count) || !pbft_worker_has_finished(w))
+		;
 	w->started = false;
-	eventfd_read(w->fd, &count);
 	return w->result;
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Runs a blocking function for an event loop, one call at a time. Each call has a thread of its
- * own, because a killed process with an idle thread looks like a zombie while that thread still
- * holds its sockets and locks.
+ * Runs a blocking function for an event loop, one call at a time. The first call creates a thread,
+ * which then waits for further calls until the worker is freed.
  */
 #ifndef PBFT_LIB_UTIL_WORKER_H
 #define PBFT_LIB_UTIL_WORKER_H
