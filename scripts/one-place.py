@@ -15,7 +15,8 @@ SETTINGS = "kmod/core/base/settings.h"
 PROTOTYPE = re.compile(r"^(?!static\b|typedef\b)\w[\w \t*]*?\b(\w+)\([^;{]*\)[^;{]*;", re.M)
 # One setting stands for all: only these files define, check or use InlineMax.
 INLINE_MAX = (SETTINGS, "kmod/core/core.h", "kmod/core/base/config.c", "kmod/core/base/report.h",
-              "kmod/core/protocol/", "kmod/core/state/relay.c", "userspace/libpbft/")
+              "kmod/core/protocol/", "kmod/core/state/relay.c", "userspace/libpbft/",
+              "userspace/tools/pbftctl/inspect/doctor_settings.c")
 UNIT_RULES_MAX = 80
 
 Sources = dict[str, str]

@@ -8,7 +8,7 @@ need pbftctl
 need_module
 add_netns 0
 ip -n "${NS}0" addr add 10.9.0.1/24 dev lo
-make_conf 4 Heartbeat=3s Timeout=700ms Pipeline=3 Mtu=1300 Epoch=9 Recovery=90s
+make_conf 4 Window=256 Heartbeat=3s Timeout=700ms Pipeline=3 Mtu=1300 Epoch=9 Recovery=90s
 
 canonical()
 {
@@ -60,7 +60,7 @@ kernel_setconf 0
 
 # Change the clients and endpoints of a running instance.
 check "up starts the instance" kernel_up 0 --genesis
-sed 's/^Epoch = 9$/&\nCheckpointInterval = 8\nWindow = 16/' "$CONF" >"$T/second.conf"
+sed 's/^Window = .*/CheckpointInterval = 8\nWindow = 16/' "$CONF" >"$T/second.conf"
 check "setconf creates a second instance with the same endpoint" \
 	ctl setconf second "$T/second.conf" --key "$KEYS/replica-0.key"
 check "up is refused if the instance's port is in use" \

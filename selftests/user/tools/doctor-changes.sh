@@ -21,7 +21,7 @@ stop 1 2
 rm -r m1 m2
 for m in 1 2 3; do join_machine $m; done
 check "doctor reports a cluster that cannot begin" finds 0 genesis 'begin with a new init'
-anew
+anew --set InlineMax=1024
 for m in 0 1 2 3; do join_machine $m; done
 check "a new init cures that" well 0
 app put key 1
@@ -123,6 +123,16 @@ check "doctor warns of a long delay" finds 0 delay 'change set Timeout=TIME'
 check "the advised change is accepted" follow_change s/TIME/8s/
 check "the longer Timeout cures that" cured 0 delay
 
+# ---- the InlineMax of earlier releases
+
+stop 3
+run 3
+votes 3
+check "doctor notes that large requests wait for more flushes" finds 0 inline-max 'InlineMax=16384'
+only inline-max
+check "the advised change is accepted" follow_change
+check "the higher InlineMax cures that" cured 0 inline-max
+
 # ---- a Timeout that is shorter than the pauses of the machines
 
 view() { pbftctl show m0 --json | sed -n 's/^ *"view": *\([0-9]*\).*/\1/p' | head -n 1; }
@@ -151,9 +161,6 @@ changes_views()
 
 keeps_view() { before=$(view) && paused lacks_finding 0 views && [ "$(view)" = "$before" ]; }
 
-stop 3
-run 3
-votes 3
 look=2
 check "doctor reports that the views change" retry 120 changes_views
 only views

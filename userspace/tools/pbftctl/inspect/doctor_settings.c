@@ -3,6 +3,8 @@
 #include "doctor.h"
 
 #define CLOCK_SKEW_MAX	(5 * NSEC_PER_SEC)	/* synchronized clocks never differ by this much */
+#define INIT_INLINE	16384			/* as pbftctl init sets it */
+#define FLUSHES		"A request of more than %u bytes waits for three flushes instead of one.\n"
 
 /* Format a setting as in the cluster file. */
 static struct short_text value_of(const struct doctor *d, u32 id, enum pbft_setting which)
@@ -127,6 +129,19 @@ static void check_journals(struct doctor *d)
 			i);
 }
 
+/* Cluster files of earlier releases have a low InlineMax. A small BatchBytes is intended. */
+static void check_inline_max(struct doctor *d)
+{
+	const struct pbft_config *cfg = &d->v->in->cluster.cfg;
+
+	if (cfg->inline_max < INIT_INLINE && cfg->batch_bytes >= 2 * INIT_INLINE &&
+	    pbft_reports_flag(d->s, d->s->self, PBFT_RPF_DURABLE))
+		finding(d, NOTE, "inline-max", WHOLE_CLUSTER,
+			d->admins ? FLUSHES "Run \"pbftctl change set InlineMax=%u\"." :
+			FLUSHES "Set InlineMax = %u in every cluster file when you next begin an epoch.",
+			cfg->inline_max, INIT_INLINE);
+}
+
 static void check_flag(struct doctor *d, const struct pbft_flag_setting *f)
 {
 	const u32 usual = pbft_health_flag_plurality(d->s, f);
@@ -163,4 +178,5 @@ void doctor_settings(struct doctor *d)
 	check_clocks(d);
 	limit(d);
 	check_journals(d);
+	check_inline_max(d);
 }

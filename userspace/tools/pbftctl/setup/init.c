@@ -18,6 +18,22 @@
 
 #define FIRST_CLIENT	100
 
+/*
+ * The settings that differ from the defaults, which cannot change because existing cluster files
+ * rely on them. One is left out if the user sets it, or sets the setting that limits it.
+ */
+static const struct preset {
+	const char *key, *value, *limit;
+} presets[] = {
+	{ "ReadOnly", "yes", NULL },
+	{ "StateFormat", "2", NULL },
+	{ "Encrypt", "yes", NULL },
+	{ "Mac", PBFT_MAC_STANDARD, NULL },
+	{ "BatchBytes", "65536", NULL },
+	{ "InlineMax", "16384", "BatchBytes" },
+	{ "CheckpointInterval", "128", "Window" },
+};
+
 struct init {
 	const struct command *cmd;
 	const char *dir, *service, *from;
@@ -105,14 +121,9 @@ static void print_cluster(const struct init *in, FILE *f, u64 id)
 	fprintf(f, "[Cluster]\nId = 0x%016" PRIx64 "\nApprovals = 1\n", id);
 	for (int i = 0; i < in->set.count; i++)
 		fprintf(f, "%s\n", in->set.v[i]);
-	if (!is_set(in, "ReadOnly"))
-		fprintf(f, "ReadOnly = yes\n");
-	if (!is_set(in, "StateFormat"))
-		fprintf(f, "StateFormat = 2\n");
-	if (!is_set(in, "Encrypt"))
-		fprintf(f, "Encrypt = yes\n");
-	if (!is_set(in, "Mac"))
-		fprintf(f, "Mac = " PBFT_MAC_STANDARD "\n");
+	for (const struct preset *p = presets; p < presets + ARRAY_SIZE(presets); p++)
+		if (!is_set(in, p->key) && !(p->limit && is_set(in, p->limit)))
+			fprintf(f, "%s = %s\n", p->key, p->value);
 	if (old && old->open_clients && !is_set(in, "OpenClients"))
 		fprintf(f, "OpenClients = yes\n");
 	fprintf(f, "[Admin]\nId = 1\nSignKey = %s\n", in->admin.sign_key);
