@@ -12,8 +12,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "lib/ops/kv.h"
+#include "offline.h"
 #include "scrub.h"
-#include "store.h"
+#include "sums.h"
 
 /*
  * Check that every key has an entry (a leaf) in the page index. In state format 1, also check that
@@ -156,12 +157,90 @@ int pbft_store_verify(struct pbft_store *st)
 	return err;
 }
 
+/* The pages' homomorphic hashes, while the recent changes are being taken out of them. */
+struct rollback {
+	struct pbft_summed page[PBFT_TREE_SPACE_PAGES];
+	struct pbft_expander expander;
+};
+
+static int change_sum(struct rollback *b, u32 page, const MDB_val *key, const MDB_val *val,
+		      bool remove)
+{
+	struct pbft_digest vhash;
+	struct pbft_delta d;
+
+	pbft_value_digest(&vhash, val->mv_data, val->mv_size);
+	d = pbft_delta_of(page, key->mv_data, key->mv_size, val->mv_size, &vhash, remove);
+	return pbft_summed_update(&b->page[page], &b->expander, &d);
+}
+
+/* Replace a key's present entry in its page's hash with the earlier entry @r. */
+static int roll_back(struct pbft_store *st, struct rollback *b, const struct pbft_undo_rec *r,
+		     unsigned long *good)
+{
+	const MDB_val key = { le16_to_cpu(r->klen), (void *)r->key };
+	const MDB_val was = { le32_to_cpu(r->vlen), (void *)(r->key + key.mv_size) };
+	const u32 page = pbft_tree_page_of(PBFT_SPACE_KV, key.mv_data, key.mv_size);
+	struct pbft_leaf_key lk;
+	MDB_val is, leaf;
+	int err;
+
+	if (key.mv_size > PBFT_STATE_KEY_MAX)
+		return pbft_store_damaged(st, "a key in the undo log is too long");
+	pbft_leaf_key(&lk, page, key.mv_data, key.mv_size);
+	err = pbft_store_get(st, st->txn, st->kv, key.mv_data, key.mv_size, &is);
+	if (err && err != -ENOENT)
+		return err;
+	if (err != pbft_store_get(st, st->txn, st->leaf, lk.b, lk.len, &leaf))
+		__clear_bit(page, good);
+	if ((!err && change_sum(b, page, &key, &is, true)) ||
+	    (!r->absent && change_sum(b, page, &key, &was, false)))
+		return pbft_store_no_memory(st, "the check");
+	return 0;
+}
+
 /*
- * After a machine crash, verify the pages that have changed since the second-to-last checkpoint.
- * Older data is assumed to be intact, because several commits have flushed it since.
+ * Verify the keys that have changed since the snapshot @old, without reading any others. A page's
+ * stored hash covers the values that were written. Rolling it back with the values that are read
+ * gives the snapshot's digest only if those are the same. Mark such pages in @good.
+ */
+static int verify_changes(struct pbft_store *st, const struct pbft_snapshot *old,
+			  unsigned long *good)
+{
+	struct rollback *b = calloc(1, sizeof(*b));
+	const struct pbft_undo_rec *r;
+	struct pbft_tree_node node;
+	u32 at = 0;
+	int err;
+
+	if (!b)
+		return pbft_store_no_memory(st, "the check");
+	err = pbft_sums_load(st);
+	for (u32 i = 0; i < PBFT_TREE_SPACE_PAGES; i++)
+		if (pbft_sums_has(st, i)) {
+			b->page[i] = *pbft_sums_get(st, i);
+			__set_bit(i, good);
+		}
+	while (!err && (r = pbft_view_next_change(&old->view, PBFT_TABLE_KV, &at)))
+		err = roll_back(st, b, r, good);
+	for (u32 i = 0; i < PBFT_TREE_SPACE_PAGES; i++) {
+		pbft_summed_node(&b->page[i], i, &node);
+		if (!pbft_tree_node_eq(&node, &old->tree.page[i]))
+			__clear_bit(i, good);
+	}
+	pbft_expander_free(&b->expander);
+	free(b);
+	return err;
+}
+
+/*
+ * After a machine crash, verify what has changed since the second-to-last checkpoint: single keys
+ * where that is possible, and otherwise whole pages. Older data is left to the background scrub,
+ * because several commits have flushed it since.
  */
 static int verify_recent(struct pbft_store *st)
 {
+	DECLARE_BITMAP(good, PBFT_TREE_PAGES) = { 0 };
 	const struct pbft_snapshot *old;
 	struct pbft_tree_node node;
 	u64 bytes;
@@ -171,7 +250,10 @@ static int verify_recent(struct pbft_store *st)
 	if (err || st->n_snapshots < 2)
 		return err ?: pbft_store_verify(st);
 	old = st->snapshots[st->n_snapshots - 2];
+	err = st->summed ? verify_changes(st, old, good) : 0;
 	for (i = 0; !err && i < PBFT_TREE_PAGES; i++) {
+		if (test_bit(i, good))
+			continue;
 		node = st->tree.page[i];
 		if (test_bit(i, st->dirty))
 			err = pbft_page_current(st, i, &node);

@@ -234,6 +234,11 @@ bool pbft_sums_node(const struct pbft_store *st, u32 page, struct pbft_tree_node
 	return true;
 }
 
+const struct pbft_summed *pbft_sums_get(const struct pbft_store *st, u32 page)
+{
+	return &st->sums->page[page];
+}
+
 void pbft_sums_set(struct pbft_store *st, u32 page, const struct pbft_summed *sum)
 {
 	st->sums->page[page] = *sum;

@@ -21,6 +21,8 @@ int pbft_sums_load(struct pbft_store *st);
 bool pbft_sums_has(const struct pbft_store *st, u32 page);
 /* Compute the digest of @page from its homomorphic hash. Return false if it has no such hash. */
 bool pbft_sums_node(const struct pbft_store *st, u32 page, struct pbft_tree_node *out);
+/* Return the homomorphic hash of @page, which must have one. */
+const struct pbft_summed *pbft_sums_get(const struct pbft_store *st, u32 page);
 /* Set the homomorphic hash of a page that has none yet. */
 void pbft_sums_set(struct pbft_store *st, u32 page, const struct pbft_summed *sum);
 /*

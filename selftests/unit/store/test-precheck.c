@@ -13,6 +13,9 @@
 #include "../kvstore.h"
 #include "../tap.h"
 
+#define KEYS	100
+#define LARGE	10000	/* one such value makes a page large enough for a stored hash */
+
 /* If not 0, the child kills itself with this signal when it starts. */
 static int child_signal;
 static bool child_waits;	/* the child hangs when it starts */
@@ -50,10 +53,10 @@ static void damage(const char *name, const char *key)
 }
 
 /*
- * Create a database with three checkpoints of ten new keys each, damage @key, and make it look as
- * after a power cut.
+ * Create a database with three checkpoints of @keys new keys each, whose values have @size bytes.
+ * Then damage @key, unless it is NULL, and make the database look as after a power cut.
  */
-static void power_cut(const char *name, const char *key)
+static void power_cut(const char *name, u32 keys, u32 size, const char *key)
 {
 	struct pbft_run_rec run = { .boot_id = "another boot" };
 	struct pbft_store *st = test_store(name, 0);
@@ -61,11 +64,12 @@ static void power_cut(const char *name, const char *key)
 	u32 i;
 
 	for (i = 0; i < 3; i++) {
-		test_fill_large(st, 10 * i, 10 * (i + 1), 100, 1);
+		test_fill_large(st, keys * i, keys * (i + 1), size, 1);
 		pbft_store_checkpoint(st, &root);
 	}
 	pbft_store_close(st);
-	damage(name, key);
+	if (key)
+		damage(name, key);
 	st = test_store(name, 0);
 	pbft_store_begin(st);
 	pbft_store_put(st, st->meta, "run", 3, &run, sizeof(run));
@@ -82,6 +86,37 @@ static int check_recent(const char *name, char *err)
 
 	err[0] = 0;
 	return pbft_store_precheck(&opts, err, PBFT_ERR_MAX);
+}
+
+static u32 page_of(char key[16], u32 number)
+{
+	return pbft_tree_page_of(PBFT_SPACE_KV, key, sprintf(key, "large-%u", number));
+}
+
+/* Find an old key that shares its page with a key of the last checkpoint. */
+static bool find_neighbours(char old[16], char recent[16])
+{
+	for (u32 i = 0; i < KEYS; i++)
+		for (u32 j = 2 * KEYS; j < 3 * KEYS; j++)
+			if (page_of(old, i) == page_of(recent, j))
+				return true;
+	return false;
+}
+
+/* In state format 2, the check reads only the changed keys of a page whose hash is stored. */
+static void test_single_keys(void)
+{
+	char old[16], recent[16], err[PBFT_ERR_MAX];
+
+	test_summed = true;
+	ok(find_neighbours(old, recent), "%s and %s share a page", old, recent);
+	power_cut("intact", KEYS, LARGE, NULL);
+	ok(!check_recent("intact", err), "format 2: an intact database passes: %s", err);
+	power_cut("recent", KEYS, LARGE, recent);
+	ok(check_recent("recent", err) == -EIO, "format 2: a damaged new key is found: %s", err);
+	power_cut("old", KEYS, LARGE, old);
+	ok(!check_recent("old", err) && check("old", 0, err) == -EIO,
+	   "format 2: the old keys of a changed page are read only by a full check");
 }
 
 int main(void)
@@ -123,13 +158,14 @@ int main(void)
 	   "an interrupted precheck leaves no child process");
 	child_waits = false;
 
-	power_cut("last", "large-25");
+	power_cut("last", 10, 100, "large-25");
 	ok(check_recent("last", err) == -EIO,
 	   "after a power cut, the precheck finds damage in recently written data: %s", err);
-	power_cut("first", "large-3");
+	power_cut("first", 10, 100, "large-3");
 	ok(!check_recent("first", err),
 	   "after a power cut, the precheck skips data that was written long before: %s", err);
 	ok(check("first", 0, err) == -EIO,
 	   "a full check finds damage in data that was written long before: %s", err);
+	test_single_keys();
 	return done_testing();
 }
