@@ -15,6 +15,7 @@
 	TASK(usage, VOTER), \
 	TASK(status, VOTER), \
 	TASK(reclaim, VOTER), \
+	TASK(scrub, VOTER), \
 	TASK(addresses, VOTER), \
 	TASK(file_watch, VOTER), \
 	TASK(reload, MEMBER), \

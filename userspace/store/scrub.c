@@ -11,8 +11,13 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include "install.h"
+#include "lib/util/clock.h"
 #include "page_reader.h"
 #include "scrub.h"
+#include "sums.h"
+
+#define STEP_STRAYS	256	/* records to check before a pass looks at the clock again */
 
 int pbft_scrub_put(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t klen,
 		   const void *val, size_t vlen)
@@ -235,10 +240,12 @@ static int walk_entry(struct pbft_store *st, const struct pbft_snapshot *s,
 
 	if (ret)
 		return min(ret, 0);
-	ret = own_txn(st);
-	if (ret)
-		return ret;
-	ret = drop_stray(st, w->table, w->key, w->klen);
+	if (!st->opts.read_only) {
+		ret = own_txn(st);
+		if (ret)
+			return ret;
+		ret = drop_stray(st, w->table, w->key, w->klen);
+	}
 	/*
 	 * -EIO means that the stray record could not be deleted, perhaps because LMDB's own
 	 * structures are damaged. Report that as unrepaired damage instead of failing the scrub.
@@ -285,6 +292,90 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 	if (rc)
 		next_table(w);
 	return w->table < PBFT_SCRUB_TABLES;
+}
+
+/* ---- a pass in another thread ------------------------------------------------------- */
+
+struct pbft_scrub_pass *pbft_scrub_begin(const struct pbft_store *st)
+{
+	struct pbft_scrub_pass *p = calloc(1, sizeof(*p));
+
+	if (p)
+		p->reader = (struct pbft_store){
+			.env = st->env, .opts = { .dir = st->opts.dir, .read_only = true },
+			.meta = st->meta, .kv = st->kv, .leaf = st->leaf, .session = st->session,
+			.reply = st->reply, .tree_db = st->tree_db, .sums_db = st->sums_db,
+		};
+	return p;
+}
+
+void pbft_scrub_end(struct pbft_scrub_pass *p)
+{
+	if (p)
+		pbft_page_sum_free(&p->reader.sum);
+	free(p);
+}
+
+static void suspect(void *arg, u32 page, bool repaired)
+{
+	struct pbft_scrub_pass *p = arg;
+
+	p->suspects += !test_bit(page, p->suspect);
+	__set_bit(page, p->suspect);
+}
+
+/* Open the last committed state, with the digests that the same commit has stored. */
+static int open_state(struct pbft_scrub_pass *p)
+{
+	struct pbft_store *st = &p->reader;
+	int err;
+
+	memset(st->dirty, 0, sizeof(st->dirty));
+	err = pbft_store_open_txn(st) ?: pbft_store_check_complete(st) ?:
+	      pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
+	      pbft_store_load_tree(st, NULL, &st->tree);
+	st->summed = pbft_tree_summed(&st->tree);
+	p->state.view = (struct pbft_view){ .txn = st->txn, .summed = st->summed };
+	return err;
+}
+
+static int check_next(struct pbft_scrub_pass *p)
+{
+	struct pbft_store *st = &p->reader;
+	struct pbft_tree_node want;
+	u64 bytes;
+	int bad;
+
+	if (p->page == PBFT_TREE_PAGES)
+		return min(pbft_scrub_strays(st, &p->state, &p->walk, STEP_STRAYS, suspect, p), 0);
+	want = st->tree.page[p->page];
+	bad = test_bit(p->page, st->dirty) ? pbft_page_current(st, p->page, &want) : 0;
+	bad = bad ?: pbft_scrub_entries(st, NULL, p->page, &want, &bytes);
+	if (bad == -ENOMEM)
+		return bad;
+	if (bad)
+		suspect(p, p->page, false);
+	p->page++;
+	return 0;
+}
+
+bool pbft_scrub_step(struct pbft_scrub_pass *p, u64 until)
+{
+	int err = open_state(p);
+
+	while (!err && p->walk.table < PBFT_SCRUB_TABLES) {
+		err = check_next(p);
+		if (now_ns() >= until)
+			break;
+	}
+	pbft_store_abort(&p->reader);
+	pbft_sums_free(&p->reader);
+	/* These errors pass. -ENODATA means that a state transfer has installed only a part. */
+	if (!err || err == -ENOMEM || err == -EBUSY || err == -ENODATA)
+		return p->walk.table < PBFT_SCRUB_TABLES;
+	for (u32 page = 0; page < PBFT_TREE_PAGES; page++)
+		suspect(p, page, false);
+	return false;
 }
 
 /* ---- the kernel's page cache ------------------------------------------------------- */

@@ -67,12 +67,32 @@ struct pbft_scrub_walk {
  * pbft_scrub_strays() - check the next @max entries for any that the page index lacks
  * @bad: called with the page of each such entry (a stray) in the snapshot @s
  *
- * A stray is also removed from the current state if it is a stray there too. Return 1 if entries
- * remain, 0 at the end, or a fatal -errno with st->err.
+ * A stray is also removed from the current state if it is a stray there too, unless @st is
+ * read-only. Return 1 if entries remain, 0 at the end, or a fatal -errno with st->err.
  */
 int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 		      struct pbft_scrub_walk *w, u32 max,
 		      void (*bad)(void *arg, u32 page, bool repaired), void *arg);
+
+/* One pass over the committed state, in which another thread may look for damage. */
+struct pbft_scrub_pass {
+	DECLARE_BITMAP(suspect, PBFT_TREE_PAGES);	/* pages that seem to be damaged */
+	u32 suspects;		/* their number */
+	u32 page;		/* the next page to check */
+	struct pbft_scrub_walk walk;
+	/* A read-only store that shares nothing with the real one but the LMDB environment. */
+	struct pbft_store reader;
+	struct pbft_snapshot state;	/* what @reader sees during a step */
+};
+
+/* Prepare a pass over the database of @st, which must outlive it. Return NULL without memory. */
+struct pbft_scrub_pass *pbft_scrub_begin(const struct pbft_store *st);
+/*
+ * Check at least one page, and go on until the time @until. Nothing is written, and no transaction
+ * stays open. Return false if the pass is complete.
+ */
+bool pbft_scrub_step(struct pbft_scrub_pass *p, u64 until);
+void pbft_scrub_end(struct pbft_scrub_pass *p);	/* @p may be NULL */
 
 /**
  * pbft_scrub_repair() - repair the damaged entries of @page

@@ -94,6 +94,8 @@ check "the recovery that waited for a checkpoint completes" wait_kernel 0 --reco
 check_is "the recovery of an intact replica finds no damage" \
 	"$(fields 0 recovery pages_checked pages_damaged)" "done 2048 0"
 check "the value is in the database" wait_until stored straight-needle 3
+check "the scrub that follows the start is over, and cannot repair the damage first" \
+	wait_until grep -q 'scrub has verified' "$T/pbftd-$NAME-3.log"
 check "a bit of the value is flipped in the database" damage straight-needle 3
 in_ns 3 pbftctl recover "$NAME" --wait --timeout "$WAIT_MAX" >"$T/report" 2>&1
 check_is "pbftctl recover --wait succeeds on the damaged replica" $? 0

@@ -397,6 +397,60 @@ static void test_many(void)
 	ok(run() && ended_with(39, 39) && states_equal(), "one recovery repairs 39 damaged pages");
 }
 
+/* Make a pass of the background scrub in its smallest steps. Return the number of suspect pages. */
+static u32 scrub(void)
+{
+	struct pbft_scrub_pass *p = pbft_scrub_begin(me);
+	u32 suspects;
+
+	while (pbft_scrub_step(p, 0))
+		;
+	suspects = p->suspects;
+	if (suspects)
+		pbft_recovery_repair(rec, now, p->suspect);
+	pbft_scrub_end(p);
+	return suspects;
+}
+
+static bool repairs(u32 pages)
+{
+	run_while(60000 * MS);
+	return ended_with(pages, pages) && states_equal() && !scrub();
+}
+
+static size_t last_commit(void)
+{
+	MDB_envinfo info;
+
+	mdb_env_info(me->env, &info);
+	return info.me_last_txnid;
+}
+
+static void test_scrub(void)
+{
+	const u64 keys = rotations;
+	size_t commit;
+
+	begin_anew("the background scrub");
+	pbft_store_commit(me);
+	commit = last_commit();
+	ok(!scrub() && last_commit() == commit,
+	   "the scrub neither suspects nor writes an intact state between two checkpoints");
+	begin("a value, for the scrub");
+	flip_value(me->kv, 3, 0);
+	ok(scrub() == 1 && repairs(1), "the scrub finds a damaged value, which is then repaired");
+	begin("a key, for the scrub");
+	flip_key(me->kv, 11);
+	ok(scrub() == 2 && repairs(2), "the scrub finds both the missing key and the stray one");
+	ok(rotations == keys, "these repairs have left the keys alone");
+	begin("a recovery during a repair");
+	flip_value(me->kv, 3, 0);
+	scrub();
+	flip_value(me->kv, 6, 0);
+	ok(run() && ended_with(2, 2) && rotations == keys + 1,
+	   "a proactive recovery takes over from a repair, with new keys and all pages");
+}
+
 static u32 differing(void)
 {
 	const u8 *p;
@@ -715,6 +769,7 @@ int main(void)
 	test_flips();
 	test_keys();
 	test_many();
+	test_scrub();
 	/*
 	 * These tests overwrite values that are already damaged. With homomorphic page hashes
 	 * (test_summed), only a state transfer can then repair the database, which test-summed.c

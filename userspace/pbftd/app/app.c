@@ -104,6 +104,11 @@ void pbft_app_revalidate(struct pbft_app *app)
 	app->recover = true;
 }
 
+void pbft_app_repair(struct pbft_app *app, const unsigned long *suspect)
+{
+	pbft_recovery_repair(app->recovery, now_ns(), suspect);
+}
+
 void pbft_app_rekeyed(struct pbft_app *app)
 {
 	app->rekeyed = true;

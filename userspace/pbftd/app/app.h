@@ -57,6 +57,9 @@ void pbft_app_outdated(struct pbft_app *app, u32 peer, u8 generation);
 void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 			u32 len);
 
+/* Check the pages in the bitmap @suspect, and repair them from the peers. This needs a store. */
+void pbft_app_repair(struct pbft_app *app, const unsigned long *suspect);
+
 /* Run the timers of state transfer and proactive recovery. */
 void pbft_app_tick(struct pbft_app *app, u64 now);
 u64 pbft_app_deadline(const struct pbft_app *app);

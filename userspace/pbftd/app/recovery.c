@@ -47,6 +47,8 @@ struct pbft_recovery {
 
 	enum phase phase;
 	struct pbft_recovery_report report;
+	bool scrub;		/* the scrub has asked for this run, and the keys stay */
+	DECLARE_BITMAP(skip, PBFT_TREE_PAGES);	/* pages that the scrub has found intact */
 	u64 next;		/* time of the next step */
 	u64 progress;		/* time of the last progress */
 	/* The last stable checkpoint, and when we asked the backend for it. */
@@ -118,6 +120,11 @@ static void stop_fetching(struct pbft_recovery *r)
 	r->fetch_since = 0;
 }
 
+static const char *name(const struct pbft_recovery *r)
+{
+	return r->scrub ? "repair after the scrub" : "proactive recovery";
+}
+
 /* Start checking at the first page, and forget all damage found so far. */
 static void begin(struct pbft_recovery *r, u64 now)
 {
@@ -151,10 +158,10 @@ static void end(struct pbft_recovery *r, u32 state)
 	r->next = U64_MAX;
 	r->report.state = state;
 	if (p->damaged > p->repaired)
-		pbft_log(LOG_ERR, "proactive recovery: %u of %u damaged pages are not repaired: move the database away and start with an empty one, so that the state is fetched from the other replicas",
-			 p->damaged - p->repaired, p->damaged);
+		pbft_log(LOG_ERR, "%s: %u of %u damaged pages are not repaired: move the database away and start with an empty one, so that the state is fetched from the other replicas",
+			 name(r), p->damaged - p->repaired, p->damaged);
 	pbft_log(state == PBFT_RECOVERY_DONE ? LOG_NOTICE : LOG_WARNING,
-		 "proactive recovery %s: %u of %u pages checked, %u damaged, %u repaired",
+		 "%s %s: %u of %u pages checked, %u damaged, %u repaired", name(r),
 		 state == PBFT_RECOVERY_DONE ? "done" : "given up", p->checked,
 		 p->total, p->damaged, p->repaired);
 	r->ops->report(r->arg, &r->report);
@@ -164,7 +171,7 @@ int pbft_recovery_start(struct pbft_recovery *r, u64 now, bool scheduled)
 {
 	int err;
 
-	if (r->phase != PHASE_IDLE)
+	if (r->phase != PHASE_IDLE && !r->scrub)
 		return 0;
 	err = r->ops->rotate(r->arg);
 	if (err)
@@ -172,8 +179,21 @@ int pbft_recovery_start(struct pbft_recovery *r, u64 now, bool scheduled)
 	pbft_log(LOG_NOTICE, "proactive recovery begins%s", scheduled ? ", as scheduled" : "");
 	pbft_scrub_drop_cache(r->st);
 	r->report.scheduled = scheduled;
+	r->scrub = false;
+	memset(r->skip, 0, sizeof(r->skip));
 	begin(r, now);
 	return 0;
+}
+
+void pbft_recovery_repair(struct pbft_recovery *r, u64 now, const unsigned long *suspect)
+{
+	if (r->phase != PHASE_IDLE)
+		return;
+	r->report.scheduled = false;
+	r->scrub = true;
+	for (u32 i = 0; i < ARRAY_SIZE(r->skip); i++)
+		r->skip[i] = ~suspect[i];
+	begin(r, now);
 }
 
 void pbft_recovery_restart(struct pbft_recovery *r, u64 now)
@@ -311,7 +331,7 @@ static int step_pages(struct pbft_recovery *r, const struct pbft_snapshot *s)
 
 	for (i = 0; i < STEP_PAGES && sum < STEP_BYTES && r->page < PBFT_TREE_PAGES; i++) {
 		bytes = 0;
-		bad = pbft_scrub_page(r->st, s, r->page, &bytes);
+		bad = test_bit(r->page, r->skip) ? 0 : pbft_scrub_page(r->st, s, r->page, &bytes);
 		if (bad < 0)
 			return bad;
 		r->report.checked++;

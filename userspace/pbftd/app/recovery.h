@@ -37,6 +37,11 @@ void pbft_recovery_bind(struct pbft_recovery *r, struct pbft_xfer *x,
 /* Start a proactive recovery, unless one is running. */
 int pbft_recovery_start(struct pbft_recovery *r, u64 now, bool scheduled);
 /*
+ * Check and repair only the pages in the bitmap @suspect, and keep the keys. Do nothing during a
+ * proactive recovery, which checks all pages.
+ */
+void pbft_recovery_repair(struct pbft_recovery *r, u64 now, const unsigned long *suspect);
+/*
  * Start or abandon a proactive recovery as the schedule requires. Call when all ordered batches are
  * executed. @wall is the local wall clock in ns since the Unix epoch.
  */
