@@ -180,7 +180,7 @@ static int roll_back(struct pbft_store *st, struct rollback *b, const struct pbf
 {
 	const MDB_val key = { le16_to_cpu(r->klen), (void *)r->key };
 	const MDB_val was = { le32_to_cpu(r->vlen), (void *)(r->key + key.mv_size) };
-	const u32 page = pbft_tree_page_of(PBFT_SPACE_KV, key.mv_data, key.mv_size);
+	const u32 page = pbft_tree_page_of(st->paging, PBFT_SPACE_KV, key.mv_data, key.mv_size);
 	struct pbft_leaf_key lk;
 	MDB_val is, leaf;
 	int err;

@@ -305,6 +305,7 @@ struct pbft_scrub_pass *pbft_scrub_begin(const struct pbft_store *st)
 			.env = st->env, .opts = { .dir = st->opts.dir, .read_only = true },
 			.meta = st->meta, .kv = st->kv, .leaf = st->leaf, .session = st->session,
 			.reply = st->reply, .tree_db = st->tree_db, .sums_db = st->sums_db,
+			.paging = st->paging,
 		};
 	return p;
 }

@@ -90,7 +90,9 @@ static int check_recent(const char *name, char *err)
 
 static u32 page_of(char key[16], u32 number)
 {
-	return pbft_tree_page_of(PBFT_SPACE_KV, key, sprintf(key, "large-%u", number));
+	const int len = sprintf(key, "large-%u", number);
+
+	return pbft_tree_page_of(PBFT_PAGING_HASHED, PBFT_SPACE_KV, key, len);
 }
 
 /* Find an old key that shares its page with a key of the last checkpoint. */
