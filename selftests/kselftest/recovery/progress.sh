@@ -15,6 +15,9 @@ crash 3
 rm -rf "$T/$NAME-db3"
 records "$T/a.rec" 1 800
 check "800 records are stored without the fourth replica" kv load "$T/a.rec"
+# Packed records may take few batches, and the replica would then catch up from its peers' logs.
+beyond_log() { kv load "$T/a.rec" && field_is 0 h -ge 192; }
+check "the others' logs no longer begin with the first batch" wait_until beyond_log
 
 # Save the JSON and the text output of pbftctl show, and succeed if a transfer was in progress
 # during both. The daemon is stopped meanwhile, so it can neither start nor finish a transfer. The
