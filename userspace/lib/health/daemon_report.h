@@ -42,6 +42,8 @@
 #define PBFT_DF_VERSION_3	(1u << 18)
 /* The service keeps a history, and the daemon was started without --retain. */
 #define PBFT_DF_NO_RETAIN	(1u << 19)
+/* The top byte is 0, or one more than the percentage of a state that the daemon has fetched. */
+#define PBFT_DF_FETCHED_SHIFT	24
 
 /* This file in the database directory holds the error with which the daemon last exited. */
 #define PBFT_LAST_ERROR_FILE	"last-error"

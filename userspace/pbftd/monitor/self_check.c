@@ -9,6 +9,7 @@
 #include "lib/config/resolve.h"
 #include "lib/log/log.h"
 #include "lib/util/file.h"
+#include "pbftd/app/app.h"
 #include "self_check.h"
 #include "services/exec/command.h"
 #include "store/service_ops.h"
@@ -303,6 +304,7 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 	const struct pbft_log_entry *logged = pbft_log_last();
 	const u64 clock = clock_ns(CLOCK_REALTIME);
 	struct pbft_cluster_version version;
+	struct pbft_xfer_progress p;
 
 	if (!c->files_at || now - c->files_at >= FILES_EVERY) {
 		c->files_at = now;
@@ -320,6 +322,8 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 		r->flags |= cpu_to_le32(PBFT_DF_VERSION_3);
 	if (c->store && pbft_service_of(c->store)->retain && !c->o->retain_given)
 		r->flags |= cpu_to_le32(PBFT_DF_NO_RETAIN);
+	if (b && b->app && pbft_app_progress(b->app, &p))
+		r->flags |= cpu_to_le32((1 + p.done * 100 / (p.total + 1)) << PBFT_DF_FETCHED_SHIFT);
 	if (c->store)
 		put_store(r, c->store);
 	else

@@ -54,6 +54,19 @@ static void database(struct doctor *d)
 		size_text(limit).s, remedy);
 }
 
+static void fetching(struct doctor *d, u32 id)
+{
+	const u32 fetched = d->reported & BIT_ULL(id) ?
+			    le32_to_cpu(DAEMON(d, id)->flags) >> PBFT_DF_FETCHED_SHIFT : 0;
+	char progress[32] = "";
+
+	if (fetched)
+		snprintf(progress, sizeof(progress), "; it has %u percent", min(fetched - 1, 99u));
+	finding(d, WARNING, "behind", id,
+		"Replica %u is behind, and fetches the state%s.\nRun pbftctl wait --synced on that machine to see the progress.",
+		id, progress);
+}
+
 /* Check the daemon of @id. Return true if it is healthy. */
 static bool daemon_of(struct doctor *d, u32 id)
 {
@@ -77,9 +90,7 @@ static bool daemon_of(struct doctor *d, u32 id)
 			"The state of replica %u differs from the others', and is being replaced.\nIts disk is damaged, or its service is different or not deterministic: read its log.",
 			id);
 	else if (pbft_reports_flag(s, id, PBFT_RPF_FETCHING))
-		finding(d, WARNING, "behind", id,
-			"Replica %u is behind, and fetches the state.\nRun pbftctl wait --synced on that machine to see the progress.",
-			id);
+		fetching(d, id);
 	else if (lag > REPORTED(s, id, setting[PBFT_SET_WINDOW]) / 2)
 		finding(d, WARNING, "behind", id,
 			"The daemon of replica %u is behind by %" PRIu64 " batches.\nIts machine, disk or service is slower than the others'.",
