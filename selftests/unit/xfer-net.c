@@ -54,6 +54,8 @@ static void misbehave(struct datagram *d)
 {
 	struct pbft_xfer_hdr *h = (void *)d->data;
 
+	if (h->type == PBFT_XFER_GET && peer_fault[d->to] & NO_CHANGES)
+		h->rest = 0;
 	if (h->type != PBFT_XFER_DATA)
 		return;
 	if (peer_fault[d->from] & SLOW)
@@ -61,6 +63,8 @@ static void misbehave(struct datagram *d)
 	if ((peer_fault[d->from] & FALSE_PAGE && h->level >= PBFT_TREE_PAGE_LEVEL) ||
 	    (peer_fault[d->from] & FALSE_NODE && h->level < PBFT_TREE_PAGE_LEVEL))
 		d->data[d->len - 1] ^= 1;
+	if (peer_fault[d->from] & HUGE_CHANGES && h->level == PBFT_TREE_PAGE_LEVEL && !h->offset)
+		memset(h->data, 0xff, min(d->len - sizeof(*h), sizeof(u32)));
 	if (peer_fault[d->from] & FALSE_SHORT) {
 		d->len--;
 		h->len = cpu_to_le32(le32_to_cpu(h->len) - 1);
@@ -147,6 +151,12 @@ void network(struct pbft_store *source, struct pbft_store *sink)
 	waits = 0;
 	doubling = 0;
 	installed_seq = 0;
+}
+
+void serve_no_changes(void)
+{
+	for (u32 i = 0; i < 4; i++)
+		peer_fault[i] |= NO_CHANGES;
 }
 
 bool fetch(struct pbft_store *source, struct pbft_store *sink, u64 limit)

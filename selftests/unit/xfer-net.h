@@ -18,6 +18,8 @@ enum peer_fault {
 	FALSE_SHORT = 4,		/* sends chunks that are one byte too short */
 	SILENT = 8,
 	SLOW = 16,		/* sends the chunks of each answer 150 ms apart */
+	NO_CHANGES = 32,	/* ignores the mark of a request for changes, like earlier releases */
+	HUGE_CHANGES = 64,	/* announces changes of 4 GB */
 };
 
 struct datagram {
@@ -47,6 +49,8 @@ extern u64 clock_now, clock_step;
 void network(struct pbft_store *source, struct pbft_store *sink);
 /* Restart peer @id with the store @source. */
 void serves(u32 id, struct pbft_store *source);
+/* Give all peers NO_CHANGES, so that pages of state format 2 are fetched by their sketches. */
+void serve_no_changes(void);
 void network_end(void);
 
 /*

@@ -118,9 +118,16 @@ static int open_nameless(const char *dir)
 	return fd;
 }
 
-void *pbft_scratch_alloc(struct pbft_store *st, u64 len)
+int pbft_scratch_file(struct pbft_store *st)
 {
 	const char *dir = st->opts.dir;
+
+	mdb_env_get_path(st->env, &dir);
+	return open_nameless(dir);
+}
+
+void *pbft_scratch_alloc(struct pbft_store *st, u64 len)
+{
 	void *buf = NULL;
 	int fd, rc;
 
@@ -130,8 +137,7 @@ void *pbft_scratch_alloc(struct pbft_store *st, u64 len)
 			pbft_store_no_memory(st, "a page");
 		return buf;
 	}
-	mdb_env_get_path(st->env, &dir);
-	fd = open_nameless(dir);
+	fd = pbft_scratch_file(st);
 	/* Reserve the space, because a write to a mapping on a full disk would raise SIGBUS. */
 	rc = fd < 0 ? errno : posix_fallocate(fd, 0, len);
 	if (!rc)

@@ -9,7 +9,8 @@
 struct pbft_install {
 	struct pbft_store *st;
 	const struct pbft_tree *target;
-	DECLARE_BITMAP(pages, PBFT_TREE_PAGES);	/* the pages to replace */
+	DECLARE_BITMAP(pages, PBFT_TREE_PAGES);	/* the pages to replace with staged ones */
+	DECLARE_BITMAP(patched, PBFT_TREE_PAGES);	/* the pages to patch after that */
 	/* A read-only view of the old state and of the fetched pages that wait to be installed. */
 	struct pbft_view before;
 	u64 old_bytes;		/* bytes of LMDB leaf pages that the old state occupies */

@@ -10,6 +10,7 @@
 #include "lib/health/activity.h"
 #include "lib/netlink/control_socket.h"
 #include "cache.h"
+#include "changes.h"
 #include "format.h"
 #include "install.h"
 #include "offline.h"
@@ -107,7 +108,7 @@ int pbft_store_commit(struct pbft_store *st)
 		return err;
 	err = pbft_tentative_suspend(st) ?: pbft_wcache_drain(st) ?: pbft_format_update(st) ?:
 	      pbft_store_write_head(st) ?: pbft_sums_save(st) ?: pbft_undo_flush(st) ?:
-	      pbft_store_end_txn(st);
+	      pbft_key_log_save(st) ?: pbft_store_end_txn(st);
 	if (err)
 		return err;
 	st->committed = st->head.seq;
@@ -344,7 +345,8 @@ static int open_dbis(struct pbft_store *st, bool create)
 		if (rc)
 			return pbft_store_fail(st, "open a table", rc);
 	}
-	return open_optional(st, "undo", &st->undo.dbi) ?: open_optional(st, "sums", &st->sums_db);
+	return open_optional(st, "undo", &st->undo.dbi) ?: open_optional(st, "sums", &st->sums_db) ?:
+	       open_optional(st, "keys", &st->keys);
 }
 
 /*
@@ -610,6 +612,7 @@ static void free_store(struct pbft_store *st)
 	pbft_wcache_free(st);
 	pbft_sums_free(st);
 	free(st->undo.pending.data);
+	free(st->written.data);
 	free(st->savepoint.log.data);
 	free(st->tentative.redo.data);
 	if (st->apply)

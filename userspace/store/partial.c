@@ -31,7 +31,7 @@ static int verify_staged(struct pbft_install *in)
 	int err = 0;
 
 	for (u32 i = 0; !err && i < PBFT_TREE_PAGES; i++) {
-		const struct pbft_tree_node *want = &in->target->page[i];
+		const struct pbft_tree_node *want = &st->stage_node[i];
 
 		if (test_bit(i, in->pages) && !st->held[i])
 			err = pbft_store_staged_in(st, in->before.txn, i, &data) ?:

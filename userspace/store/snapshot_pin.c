@@ -80,15 +80,15 @@ void pbft_store_unpin(struct pbft_store *st, u64 now)
 struct pbft_snapshot *pbft_store_peer_snapshot(struct pbft_store *st, u64 now, u64 seq,
 					       const struct pbft_digest *root)
 {
-	struct pbft_snapshot *s = pbft_store_snapshot(st, seq, root);
+	for (u32 i = 0; i < st->n_snapshots + PBFT_PINS; i++) {
+		struct pbft_snapshot *s = i < st->n_snapshots ? st->snapshots[st->n_snapshots - 1 - i] :
+								st->pins[i - st->n_snapshots].snap;
 
-	for (u32 i = 0; !s && i < PBFT_PINS; i++) {
-		struct pbft_snapshot *pinned = st->pins[i].snap;
-
-		if (pinned && pinned->seq == seq && pbft_digest_eq(&pinned->tree.root.digest, root))
-			s = pinned;
+		if (s && (s->seq == seq || seq == U64_MAX) &&
+		    pbft_digest_eq(&s->tree.root.digest, root)) {
+			s->asked_at = now;
+			return s;
+		}
 	}
-	if (s)
-		s->asked_at = now;
-	return s;
+	return NULL;
 }

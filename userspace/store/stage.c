@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 #include <malloc.h>
+#include "changes.h"
 #include "install.h"
 
 #define HELD_MAX	(32ull << 20)
@@ -28,6 +29,7 @@ void pbft_store_reset_staged(struct pbft_store *st)
 	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
 		free_staged_page(st, i);
 	memset(st->staged, 0, sizeof(st->staged));
+	pbft_patches_free(st);
 }
 
 bool pbft_store_stage_in_memory(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,

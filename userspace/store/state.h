@@ -80,6 +80,7 @@ struct pbft_store_opts {
 struct pbft_apply;
 struct pbft_background;
 struct pbft_cached;
+struct pbft_patches;
 struct pbft_undo_index;
 struct pbft_sums;
 struct pbft_service_ops;
@@ -198,10 +199,11 @@ struct pbft_store_results {
 
 struct pbft_store {
 	MDB_env *env;
-	MDB_dbi meta, kv, leaf, session, reply, tree_db, stage, sums_db;
+	MDB_dbi meta, kv, leaf, session, reply, tree_db, stage, sums_db, keys;
 	struct pbft_wcache cache;
 	struct pbft_savepoint savepoint;
 	struct pbft_undo undo;
+	struct buf written;		/* keys that the key log does not have yet (changes.h) */
 	struct pbft_tentative_batch tentative;
 	MDB_txn *txn;			/* the open write transaction, or NULL */
 	MDB_txn *reader;		/* used for reads while @txn is NULL; may be NULL */
@@ -242,6 +244,7 @@ struct pbft_store {
 	u8 *held[PBFT_TREE_PAGES];
 	u64 held_bytes;
 	u8 *mapped[PBFT_TREE_PAGES];	/* other such pages, in temporary files */
+	struct pbft_patches *patches;	/* fetched changes of pages (changes.h), or NULL */
 	struct pbft_pin pins[PBFT_PINS];
 	u64 used, limit;	/* bytes of keys and values, and their limit */
 	u64 results;		/* bytes of stored results that count towards @limit too */

@@ -180,7 +180,7 @@ void pbft_background_free(struct pbft_store *st);
 
 /*
  * As pbft_store_snapshot(), but also search the snapshots that are kept only for peers, and record
- * that a peer has asked for the snapshot at @now.
+ * that a peer has asked for the snapshot at @now. If @seq is U64_MAX, only @root must match.
  */
 struct pbft_snapshot *pbft_store_peer_snapshot(struct pbft_store *st, u64 now, u64 seq,
 					       const struct pbft_digest *root);
@@ -236,6 +236,8 @@ int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *ou
  */
 void *pbft_scratch_alloc(struct pbft_store *st, u64 len);
 void pbft_scratch_free(void *buf, u64 len);
+/* Open a nameless file beside the database. Return its descriptor, or -1 with errno set. */
+int pbft_scratch_file(struct pbft_store *st);
 
 /* ---- fetched states (stage.c, replace/install.c) ---------------------------- */
 
@@ -275,8 +277,8 @@ void pbft_store_reset_staged(struct pbft_store *st);
 int pbft_store_unstage(struct pbft_store *st);
 /*
  * Do we already have @page with the contents that @want describes, either in the local state or
- * fetched but not installed yet? Call pbft_store_update_tree() first, because a local page with an
- * outdated digest never matches.
+ * fetched or patched but not installed yet? Call pbft_store_update_tree() first, because a local
+ * page with an outdated digest never matches.
  */
 bool pbft_store_has_page(const struct pbft_store *st, u32 page,
 			 const struct pbft_tree_node *want);

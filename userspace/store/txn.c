@@ -125,6 +125,7 @@ void pbft_store_abort(struct pbft_store *st)
 		return;
 	mdb_txn_abort(st->txn);
 	st->txn = NULL;
+	buf_reset(&st->written);
 	pbft_undo_ended(st, false);
 	pbft_sums_ended(st, false);
 }

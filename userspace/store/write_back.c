@@ -2,6 +2,7 @@
 /* Writes a changed record to LMDB, and updates everything that is derived from it. */
 #include <errno.h>
 #include "cache.h"
+#include "changes.h"
 #include "sums.h"
 
 struct write {
@@ -76,8 +77,6 @@ int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, 
 	if (rc && rc != MDB_NOTFOUND)
 		return pbft_store_fail(st, "read a record", rc);
 	w.old = rc ? NULL : &old;
-	if (is_same(w.old, val))
-		return 0;
 	/*
 	 * Find the record's Merkle tree page. A client's session and its stored replies are in the
 	 * same page, which is chosen by the client id at the start of their keys.
@@ -85,6 +84,9 @@ int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, 
 	w.page = table == PBFT_TABLE_KV ?
 			 pbft_tree_page_of(st->paging, PBFT_SPACE_KV, key->mv_data, key->mv_size) :
 			 pbft_tree_page_of(st->paging, PBFT_SPACE_SESSION, key->mv_data, sizeof(u32));
+	err = table == PBFT_TABLE_KV ? pbft_key_log_add(st, w.page, key) : 0;
+	if (err || is_same(w.old, val))
+		return err;
 	err = pbft_undo_add(st, table, key, w.old) ?: table == PBFT_TABLE_KV ? update_sum(&w) : 0;
 	if (err)
 		return err;

@@ -277,6 +277,7 @@ static void test_large_page(u32 format, u32 megabytes)
 	fill_page(src, count, 200, VALUE - 1, 2);
 	size = src->tree.page[PAGE].size;
 	network(src, sink);
+	serve_no_changes();
 	stats = pbft_xfer_stats(peers[0].x);
 	grown = fetch_page(src, src->snapshots[0]);
 	ok(size > (u64)megabytes * 1000000 && same_state(src, sink),

@@ -102,6 +102,25 @@ static void test_flood(struct pbft_store *src)
 	   "throttling one peer does not affect another: %u requests answered", f.answers);
 }
 
+/* A large state entitles a peer to seconds of encoding. They must not be spent in one piece. */
+static void test_backlog(struct pbft_store *src)
+{
+	const u64 began = now;
+
+	network(src, src);
+	clock_step = 5 * MS;
+	for (u32 page = 0; page < PBFT_TREE_SPACE_PAGES; page++) {
+		const u64 before = clock_now;
+
+		ask(1, 0, &src->tree.root.digest, src->head.seq, PBFT_TREE_PAGE_LEVEL, page);
+		now += (clock_now - before) / 2;	/* encoding reads the clock twice */
+	}
+	clock_step = 0;
+	ok(now - began > 100 * MS && now - began <= 300 * MS,
+	   "a queue of requests holds up the serving daemon for %llu ms",
+	   (unsigned long long)((now - began) / MS));
+}
+
 /*
  * A large state is fetched from a single peer, which must neither throttle the requests nor encode
  * a page twice.
@@ -126,6 +145,7 @@ static void test_large(void)
 	   "the serving peer encodes each page once: %llu ms", (unsigned long long)took);
 	ok(!pbft_xfer_stats(peers[1].x)->throttled, "the serving peer throttles no request: %llu",
 	   (unsigned long long)pbft_xfer_stats(peers[1].x)->throttled);
+	test_backlog(src);
 	pbft_store_close(src);
 	pbft_store_close(st);
 }

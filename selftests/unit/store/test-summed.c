@@ -232,6 +232,7 @@ static void test_transfer(void)
 	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &colliding[3], 4, "x", 1) ?:
 		 pbft_store_commit(st));
 	network(src, st);
+	serve_no_changes();
 	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
 	   "a transfer delivers two changes and repairs a damaged value");
 	print_cost("two changes");
@@ -246,7 +247,8 @@ static void test_transfer(void)
 		put(src, 200, 1 + bad);
 		checkpoint(src);
 		network(src, st);
-		peer_fault[bad] = FALSE_PAGE;
+		serve_no_changes();
+		peer_fault[bad] |= FALSE_PAGE;
 		ok(fetch(src, st, 60000 * MS) && same_state(src, st),
 		   "a format 2 state is fetched although peer %u is Byzantine", bad);
 		detected += pbft_xfer_stats(peers[0].x)->bad;

@@ -31,6 +31,7 @@ static struct json_object *xfer_json(const struct pbft_xfer_stats *s)
 	put_u64(o, "nodes", s->nodes);
 	put_u64(o, "pages", s->pages);
 	put_u64(o, "indexes", s->indexes);
+	put_u64(o, "pages_patched", s->pages_patched);
 	put_u64(o, "pages_kept", s->pages_kept);
 	put_u64(o, "pages_damaged", s->pages_damaged);
 	put_u64(o, "bytes", s->bytes);

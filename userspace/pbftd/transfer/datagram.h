@@ -38,9 +38,16 @@ struct pbft_xfer_hdr {
 	__le32 len;		/* GET: bytes wanted; DATA: bytes in @data */
 	/* DATA: the highest value of @more that the serving peer accepts in a GET. */
 	__le16 more_max;
-	__le16 rest;		/* DATA: ms to pause before requesting another tree node */
+	/* DATA: ms to pause before requesting another tree node. GET: 0 or PBFT_XFER_CHANGES. */
+	__le16 rest;
 	u8 data[];		/* GET: root digest; DATA: bytes */
 } __packed __aligned(8);
+
+/*
+ * Marks a GET for a page as one for its changes since batch @seq. The root digest alone then names
+ * the state. An earlier release ignores the mark, has no such state at @seq, and answers NONE.
+ */
+#define PBFT_XFER_CHANGES	1
 
 /* Initializes the fixed fields of a header. */
 #define PBFT_XFER_OF(kind) \

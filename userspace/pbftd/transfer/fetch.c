@@ -2,8 +2,8 @@
 /*
  * The fetching side of state transfer. It starts at the Merkle tree's root, whose digest the
  * replicas have agreed on, and descends to the pages that differ from ours. fetch_node.c fetches
- * those pages. They are set aside (staged) in the store, and installed together when none is
- * missing.
+ * those pages, or only their changes. They are set aside (staged) in the store, and installed
+ * together when none is missing.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -169,8 +169,10 @@ static int plan_page(struct pbft_xfer *x, struct plan *p, u32 page)
 {
 	const struct pbft_tree_node *want = &x->target.page[page];
 
-	if (!pbft_store_has_page(x->st, page, want))
+	if (!pbft_store_has_page(x->st, page, want)) {
+		x->last_mid = page / PBFT_TREE_FANOUT;
 		return want->size ? start(x, p, PBFT_TREE_PAGE_LEVEL, page) : stage_empty(x, page);
+	}
 	x->present[page / PBFT_TREE_FANOUT] |= 1u << page % PBFT_TREE_FANOUT;
 	return 0;
 }
@@ -186,7 +188,9 @@ static int plan_pages(struct pbft_xfer *x, struct plan *p)
 		asked[j->index / PBFT_TREE_FANOUT] |= 1u << j->index % PBFT_TREE_FANOUT;
 		p->missing++;
 	}
-	for (u32 mid = 0; mid < PBFT_TREE_MIDS; mid++) {
+	for (u32 i = 0; i < PBFT_TREE_MIDS; i++) {
+		const u32 mid = (x->first_mid + i) % PBFT_TREE_MIDS;
+
 		left = x->known[PBFT_TREE_PAGE_LEVEL - 1][mid] ?
 		       ~(x->present[mid] | asked[mid]) : 0;
 		for (; !err && left && plan_continues(p); left &= left - 1)
@@ -291,6 +295,9 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 	x->moved_at = now;
 	reset_local_pages(x);
 	memset(x->known, 0, sizeof(x->known));
+	memset(x->failed, 0, sizeof(x->failed));
+	/* Go on where the last checkpoint was given up, so that every page gets its turn. */
+	x->first_mid = x->last_mid;
 	reset_peer_backoff(x);
 	x->target.root.digest = x->newer.root;
 	x->stats.fetches++;
@@ -460,6 +467,11 @@ int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 	j = pbft_xfer_job_find(x, peer, h);
 	if (j && h->type == PBFT_XFER_DATA)
 		return pbft_xfer_job_recv(x, now, j, h, len - sizeof(*h));
+	if (j && h->type == PBFT_XFER_NONE && j->level == XFER_CHANGES_LEVEL) {
+		x->silent &= ~BIT_ULL(peer);
+		pbft_xfer_changes_failed(x, j);
+		return pbft_xfer_advance(x, now);
+	}
 	if (j && h->type == PBFT_XFER_NONE) {
 		pbft_xfer_job_none(x, j, now);
 		return should_switch_target(x, now) ? pbft_xfer_advance(x, now) : 0;
@@ -535,7 +547,9 @@ bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
 	*p = (struct pbft_xfer_progress){ .seq = x->superseded ? x->newer.head.seq : x->head.seq };
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
 		p->total += x->target.page[i].size;
-		if (pbft_store_has_page(x->st, i, &x->target.page[i]))
+		/* A page that was fetched for an earlier checkpoint lacks only its latest changes. */
+		if (pbft_store_has_page(x->st, i, &x->target.page[i]) ||
+		    pbft_patch_since(x->st, i) > x->st->head.seq)
 			p->done += x->target.page[i].size;
 	}
 	return true;

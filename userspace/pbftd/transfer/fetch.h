@@ -22,6 +22,7 @@ struct pbft_xfer_stats {
 	u64 pages;		/* pages fetched, wholly or in part */
 	/* Number of page indexes (lists of keys) fetched, to find out which values we lack. */
 	u64 indexes;
+	u64 pages_patched;	/* pages of which only the changes were fetched */
 	u64 pages_kept;		/* pages that were already identical locally */
 	u64 pages_damaged;	/* local pages that were damaged, and replaced */
 	u64 bytes;		/* bytes of tree nodes and pages received */

@@ -40,7 +40,8 @@ static void free_buffers(struct pbft_xfer *x, struct xfer_job *j)
 
 u64 pbft_xfer_job_page_size(const struct pbft_xfer *x, const struct xfer_job *j)
 {
-	return j->used && j->level >= PBFT_TREE_PAGE_LEVEL ? x->target.page[j->index].size : 0;
+	return j->used && j->level >= PBFT_TREE_PAGE_LEVEL && j->level != XFER_CHANGES_LEVEL ?
+	       x->target.page[j->index].size : 0;
 }
 
 void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j)
@@ -52,16 +53,27 @@ void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j)
 
 /* ---- requesting chunks from peers ------------------------------------------ */
 
+static u8 level_sent(const struct xfer_job *j)
+{
+	return j->level == XFER_CHANGES_LEVEL ? PBFT_TREE_PAGE_LEVEL : j->level;
+}
+
+static u64 seq_sent(const struct pbft_xfer *x, const struct xfer_job *j)
+{
+	return j->level == XFER_CHANGES_LEVEL ? j->base : x->head.seq;
+}
+
 static void request_chunks(struct pbft_xfer *x, const struct xfer_job *j, u32 chunk, u8 more)
 {
 	struct pbft_xfer_hdr *h = (void *)x->packet;
 
 	*h = (struct pbft_xfer_hdr){ PBFT_XFER_OF(PBFT_XFER_GET) };
-	h->level = j->level;
+	h->level = level_sent(j);
+	h->rest = cpu_to_le16(j->level == XFER_CHANGES_LEVEL ? PBFT_XFER_CHANGES : 0);
 	h->more = more;
 	h->rid = cpu_to_le32(j->rid);
 	h->index = cpu_to_le32(j->index);
-	h->seq = cpu_to_le64(x->head.seq);
+	h->seq = cpu_to_le64(seq_sent(x, j));
 	h->offset = cpu_to_le64((u64)chunk * xfer_chunk_max(x) + j->part[chunk]);
 	h->len = cpu_to_le32(chunk_len(x, j, chunk) - j->part[chunk]);
 	memcpy(h->data, x->target.root.digest.b, PBFT_DIGEST_LEN);
@@ -157,8 +169,11 @@ static bool peer_is_eligible(const struct pbft_xfer *x, u32 peer, u64 now)
 	return !(x->silent & BIT_ULL(peer)) || !x->asked[peer];
 }
 
-/* Return the usable peer with the fewest fetches in flight, round-robin among equals, or -1. */
-static int next_peer(struct pbft_xfer *x, u64 now)
+/*
+ * Return the usable peer with the fewest fetches in flight, round-robin among equals, or -1. Skip
+ * the peers in @except.
+ */
+static int next_peer(struct pbft_xfer *x, u64 now, u64 except)
 {
 	u32 load[PBFT_N_MAX] = { 0 }, i, p;
 	int best = -1;
@@ -171,27 +186,26 @@ static int next_peer(struct pbft_xfer *x, u64 now)
 		if (!peer_is_eligible(x, p, now))
 			continue;
 		x->choice++;
-		if (best < 0 || load[p] < load[best])
+		if (!(except & BIT_ULL(p)) && (best < 0 || load[p] < load[best]))
 			best = p;
 	}
 	x->choice = max(x->choice, 1u);
 	return best;
 }
 
-static int pick_peer(struct pbft_xfer *x, u64 now)
+static int pick_peer(struct pbft_xfer *x, const struct xfer_job *j, u64 now)
 {
 	int peer;
 
 	if (!(x->peers & ~x->blamed))
 		x->blamed = 0;
-	peer = next_peer(x, now);
+	peer = next_peer(x, now, j->level == XFER_CHANGES_LEVEL ? x->failed[j->index] : 0);
 	if (peer >= 0)
 		x->last_peer = peer;
 	return peer;
 }
 
-/* Back off from @peer, exponentially with each consecutive failure. */
-static void peer_pause(struct pbft_xfer *x, u32 peer, u64 now)
+void pbft_xfer_pause_peer(struct pbft_xfer *x, u32 peer, u64 now)
 {
 	if (x->absent_until[peer] > now)
 		return;
@@ -229,7 +243,7 @@ void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	int peer;
 
 	add_inflight(x, j, -j->inflight);
-	peer = pick_peer(x, now);
+	peer = pick_peer(x, j, now);
 	if (peer >= 0) {
 		pbft_xfer_job_assign(x, j, peer, now);
 		return;
@@ -239,16 +253,22 @@ void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	pbft_xfer_job_free(x, j);
 }
 
-/* Allocate the buffers for the node that @j fetches. */
-static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
+/* Return the size of what @j fetches. Of changes, we ask for one chunk until we know more. */
+static u64 node_size(const struct pbft_xfer *x, const struct xfer_job *j)
 {
 	u32 first;
 
+	if (j->level == XFER_CHANGES_LEVEL)
+		return xfer_chunk_max(x);
 	if (j->level >= PBFT_TREE_PAGE_LEVEL)
-		j->size = pbft_xfer_encoded_size(&x->target.page[j->index], j->level);
-	else
-		j->size = pbft_tree_children(j->level, j->index, &first) *
-			  sizeof(struct pbft_tree_child);
+		return pbft_xfer_encoded_size(&x->target.page[j->index], j->level);
+	return pbft_tree_children(j->level, j->index, &first) * sizeof(struct pbft_tree_child);
+}
+
+/* Allocate the buffers for @j to fetch @size bytes. */
+static int job_memory(struct pbft_xfer *x, struct xfer_job *j, u64 size)
+{
+	j->size = size;
 	x->job_bytes += j->size;
 	j->chunks = DIV_ROUND_UP(j->size, xfer_chunk_max(x));
 	j->buf = pbft_scratch_alloc(x->st, j->size);
@@ -264,7 +284,7 @@ int pbft_xfer_job_to_page(struct pbft_xfer *x, struct xfer_job *j)
 {
 	free_buffers(x, j);
 	j->level = PBFT_TREE_PAGE_LEVEL;
-	return job_memory(x, j);
+	return job_memory(x, j, node_size(x, j));
 }
 
 /*
@@ -301,7 +321,7 @@ bool pbft_xfer_job_can_start(struct pbft_xfer *x, u64 now)
 
 	if (!has_free_slot(x))
 		return false;
-	peer = next_peer(x, now);
+	peer = next_peer(x, now, 0);
 	return peer < 0 || has_share(x, peer);
 }
 
@@ -320,8 +340,11 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 	j->used = true;
 	j->level = level;
 	j->index = index;
-	if (level == PBFT_TREE_PAGE_LEVEL)
-		j->level = first_level(x, index);
+	if (level == PBFT_TREE_PAGE_LEVEL) {
+		j->base = pbft_xfer_changes_since(x, index);
+		j->unsized = j->base;
+		j->level = j->base ? XFER_CHANGES_LEVEL : first_level(x, index);
+	}
 	/*
 	 * Our copy of this page may be damaged, so stop trusting the value digests stored with it.
 	 * Keep trusting them only if we are fetching a whole state and have executed nothing since
@@ -329,7 +352,7 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 	 */
 	if (level == PBFT_TREE_PAGE_LEVEL && (x->single || x->installed != x->st->head.seq))
 		__clear_bit(index, x->st->sound);
-	err = job_memory(x, j);
+	err = job_memory(x, j, node_size(x, j));
 	if (!err)
 		pbft_xfer_job_restart(x, j, now);
 	return err;
@@ -382,7 +405,7 @@ int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now)
 	int peer, err = 0;
 
 	while (!err) {
-		peer = next_peer(x, now);
+		peer = next_peer(x, now, 0);
 		if (peer < 0 || x->asked[peer] || !has_free_slot(x))
 			break;
 		j = most_overdue(x, now);
@@ -413,7 +436,7 @@ void pbft_xfer_job_stop_others(struct pbft_xfer *x, const struct xfer_job *j, u6
 		if (now - k->begun >= XFER_TIMEOUT && k->begun <= j->begun) {
 			x->lost_at = now;
 			x->silent |= BIT_ULL(k->peer);
-			peer_pause(x, k->peer, now);
+			pbft_xfer_pause_peer(x, k->peer, now);
 		}
 		pbft_xfer_job_free(x, k);
 	}
@@ -430,8 +453,8 @@ struct xfer_job *pbft_xfer_job_find(struct pbft_xfer *x, u32 peer,
 		struct xfer_job *j = &x->jobs[i];
 
 		if (j->used && j->peer == peer && j->rid == le32_to_cpu(h->rid) &&
-		    j->level == h->level && j->index == le32_to_cpu(h->index) &&
-		    x->head.seq == le64_to_cpu(h->seq))
+		    level_sent(j) == h->level && j->index == le32_to_cpu(h->index) &&
+		    seq_sent(x, j) == le64_to_cpu(h->seq))
 			return j;
 	}
 	return NULL;
@@ -477,11 +500,40 @@ static void note_progress(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	j->since = min(now, j->since + XFER_TIMEOUT / 8);
 }
 
+/* The first bytes of changes have arrived, and say that there are @size in all. */
+static int set_size(struct pbft_xfer *x, struct xfer_job *j, u32 size)
+{
+	int err;
+
+	free_buffers(x, j);
+	err = job_memory(x, j, size);
+	if (err)
+		return err;
+	j->unsized = false;
+	j->state[0] = CHUNK_REQUESTED;
+	return 0;
+}
+
+static int reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	pbft_xfer_job_reject(x, j, now);
+	return j->used ? 0 : pbft_xfer_advance(x, now);
+}
+
 int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		       const struct pbft_xfer_hdr *h, u32 len)
 {
 	int ret;
 
+	if (j->unsized) {
+		const u32 size = h->offset ? 0 : pbft_xfer_changes_size(h, len);
+
+		if (!size)
+			return reject(x, j, now);
+		ret = set_size(x, j, size);
+		if (ret)
+			return ret;
+	}
 	if (!receive_chunk(x, j, h, len))
 		return 0;
 	add_inflight(x, j, -1);
@@ -518,12 +570,8 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 			       pbft_xfer_advance(x, now) : 0;
 	}
 	ret = pbft_xfer_job_verify(x, j, now);
-	if (ret < 0)
-		return ret;
-	if (ret) {
-		pbft_xfer_job_reject(x, j, now);
-		return 0;
-	}
+	if (ret)
+		return ret < 0 ? ret : reject(x, j, now);
 	x->moved_at = now;
 	/*
 	 * Free @j if its tree node is complete. If what arrived was only a page's summary (see
@@ -548,8 +596,12 @@ void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	if (is_large(x, j) && j->got ? j->timeouts > TIMEOUTS_LARGE :
 				       j->timeouts > TIMEOUTS || x->silent & BIT_ULL(j->peer)) {
 		x->silent |= BIT_ULL(j->peer);
-		peer_pause(x, j->peer, now);
-		pbft_xfer_job_restart(x, j, now);
+		pbft_xfer_pause_peer(x, j->peer, now);
+		/* Another peer's changes may have another size, so they get a new job. */
+		if (j->level == XFER_CHANGES_LEVEL)
+			pbft_xfer_job_free(x, j);
+		else
+			pbft_xfer_job_restart(x, j, now);
 		return;
 	}
 	j->deadline = now + (x->rto << min_t(u32, j->timeouts, TIMEOUTS));
@@ -560,6 +612,6 @@ void pbft_xfer_job_none(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	x->lacking |= BIT_ULL(j->peer);
 	x->silent &= ~BIT_ULL(j->peer);
-	peer_pause(x, j->peer, now);
+	pbft_xfer_pause_peer(x, j->peer, now);
 	pbft_xfer_job_restart(x, j, now);
 }

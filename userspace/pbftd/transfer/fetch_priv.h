@@ -4,6 +4,7 @@
 #define PBFT_PBFTD_TRANSFER_FETCH_PRIV_H
 
 #include "lib/util/clock.h"
+#include "store/changes.h"
 #include "fetch.h"
 
 #define XFER_TIMEOUT	(200 * NSEC_PER_MSEC)	/* shortest retransmission timeout */
@@ -38,6 +39,10 @@
 #define XFER_LATE	2
 #define XFER_STAGE_GROUP	64	/* commit after writing this many fetched pages */
 #define XFER_STAGE_BYTES	(16ull << 20)	/* commit after this many bytes of fetched pages */
+/* The level of jobs and cache entries for a page's changes. Datagrams have the page's level. */
+#define XFER_CHANGES_LEVEL	6
+/* The changes follow their total size as le32, which no certified node tells. */
+#define XFER_CHANGES_HEAD	sizeof(__le32)
 
 enum xfer_chunk {
 	CHUNK_TODO,
@@ -58,6 +63,8 @@ struct xfer_job {
 	 */
 	bool sketched;
 	u32 sketch_peer;	/* the peer that sent the page's summary */
+	u64 base;		/* at XFER_CHANGES_LEVEL, the batch since which we ask */
+	bool unsized;		/* the changes' first bytes, with their size, have not arrived */
 	u32 timeouts;		/* consecutive timeouts */
 	u32 inflight;
 	u32 next;		/* all earlier chunks have been requested */
@@ -147,6 +154,9 @@ struct pbft_xfer {
 	/* How many short state transfers in a row have ended with this replica still lagging. */
 	u32 late;
 	u32 present[PBFT_TREE_MIDS];	/* bitmap of the pages that need not be fetched */
+	u64 failed[PBFT_TREE_SPACE_PAGES];	/* the peers that did not deliver a page's changes */
+	/* The level 2 node at which a checkpoint's pages begin to be fetched, and the last one used. */
+	u32 first_mid, last_mid;
 	/* For each peer, how many chunks we may ask for in one request, minus one. */
 	u8 more[PBFT_N_MAX];
 	u64 silent;		/* peers that timed out and have not answered since */
@@ -172,6 +182,7 @@ struct pbft_xfer {
 	struct xfer_cached cache[XFER_CACHE];
 	u64 cache_clock, cache_bytes, served_at;
 	struct xfer_budget budget[PBFT_N_MAX];
+	u64 encoding;		/* like xfer_budget.encoding, for all peers together */
 };
 
 /* If this subtree of the state being fetched equals ours, copy its nodes instead of fetching. */
@@ -205,6 +216,8 @@ void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 void pbft_xfer_job_assign(struct pbft_xfer *x, struct xfer_job *j, u32 peer, u64 now);
 /* Let @j, which has fetched a page's summary, fetch the page. Return 0, or -ENOMEM and free @j. */
 int pbft_xfer_job_to_page(struct pbft_xfer *x, struct xfer_job *j);
+/* Back off from @peer, exponentially with each consecutive failure. */
+void pbft_xfer_pause_peer(struct pbft_xfer *x, u32 peer, u64 now);
 void pbft_xfer_job_stop_others(struct pbft_xfer *x, const struct xfer_job *j, u64 now);
 void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j);
 /* Return the fetch that the answer @h from @peer belongs to, or NULL. */
@@ -224,6 +237,17 @@ void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now);
  */
 int pbft_xfer_job_verify(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 void pbft_xfer_job_reject(struct pbft_xfer *x, struct xfer_job *j, u64 now);
+
+/* ---- fetch_changes.c ---- */
+
+/* Return the batch since which to fetch the changes of @page, or 0 to fetch the page itself. */
+u64 pbft_xfer_changes_since(const struct pbft_xfer *x, u32 page);
+/* Free @j, and do not ask its peer for these changes again. pbft_xfer_advance() asks another. */
+void pbft_xfer_changes_failed(struct pbft_xfer *x, struct xfer_job *j);
+/* Return the size that the first @len bytes of changes announce, or 0 if it is impossible. */
+u32 pbft_xfer_changes_size(const struct pbft_xfer_hdr *h, u32 len);
+/* Like pbft_xfer_job_verify(). */
+int pbft_xfer_changes_verify(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 
 /*
  * Once nothing is left to fetch, verify some of the local pages that will be reused

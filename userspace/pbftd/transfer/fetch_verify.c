@@ -42,20 +42,14 @@ static int deliver_page(struct pbft_xfer *x, struct xfer_job *j)
 	return err;
 }
 
-static int receive_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+static int stage_page(struct pbft_xfer *x, struct xfer_job *j)
 {
 	const struct pbft_tree_node *want = &x->target.page[j->index];
-	int err = pbft_page_verify_known(x->st, j->index, want, j->buf, j->size);
+	int err;
 
-	if (err == -EBADMSG)
-		return 1;
-	pbft_xfer_job_stop_others(x, j, now);
-	if (!err && x->single)
-		return deliver_page(x, j);
-	x->stats.pages += !err;
-	if (err || pbft_store_stage_in_memory(x->st, j->index, want, &j->buf, &x->st->sum) ||
+	if (pbft_store_stage_in_memory(x->st, j->index, want, &j->buf, &x->st->sum) ||
 	    pbft_store_stage_large(x->st, j->index, want, &j->buf))
-		return err;
+		return 0;
 	err = pbft_store_stage(x->st, j->index, want, j->buf);
 	x->staged_bytes += want->size;
 	if (err || (++x->staged < XFER_STAGE_GROUP && x->staged_bytes < XFER_STAGE_BYTES))
@@ -63,6 +57,22 @@ static int receive_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	x->staged = 0;
 	x->staged_bytes = 0;
 	return pbft_store_commit(x->st);
+}
+
+static int receive_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	const struct pbft_tree_node *want = &x->target.page[j->index];
+	const int err = pbft_page_verify_known(x->st, j->index, want, j->buf, j->size);
+	const struct pbft_summed sum = x->st->sum.summed;
+
+	if (err == -EBADMSG)
+		return 1;
+	pbft_xfer_job_stop_others(x, j, now);
+	if (!err && x->single)
+		return deliver_page(x, j);
+	x->stats.pages += !err;
+	return err ?: stage_page(x, j) ?:
+	       want->summed ? pbft_patch_staged(x->st, j->index, x->head.seq, &sum) : 0;
 }
 
 struct missing {
@@ -137,6 +147,12 @@ static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 void pbft_xfer_job_reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	x->stats.bad++;
+	/* Our own records may be at fault, so the peer is avoided only for a while. */
+	if (j->level == XFER_CHANGES_LEVEL) {
+		pbft_xfer_pause_peer(x, j->peer, now);
+		pbft_xfer_changes_failed(x, j);
+		return;
+	}
 	if (!j->sketched || j->sketch_peer == j->peer)
 		x->blamed |= BIT_ULL(j->peer);
 	if (j->sketched)
@@ -151,6 +167,8 @@ int pbft_xfer_job_verify(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 
 	if (j->level < PBFT_TREE_PAGE_LEVEL)
 		return receive_interior(x, j, now);
+	if (j->level == XFER_CHANGES_LEVEL)
+		return pbft_xfer_changes_verify(x, j, now);
 	x->was_hashing |= is_large(x, j);
 	if (j->level == PBFT_TREE_PAGE_LEVEL)
 		return receive_page(x, j, now);

@@ -24,6 +24,12 @@
  * limit, so that one burst is enough to encode the whole state.
  */
 #define ENCODE_BYTE	10
+/*
+ * Even within such bursts, all peers together get only two thirds of our time, and 250 ms of it in
+ * one piece. A queue of their requests is then dropped before it can cause a view change.
+ */
+#define SHARED_COST(ns)	((ns) * 3 / 2)
+#define SHARED_CREDIT	(125 * NSEC_PER_MSEC)
 
 /*
  * Is a peer within its rate limit? Each request advances the peer's virtual time @used by its cost,
@@ -53,6 +59,25 @@ static u64 encode_credit(const struct pbft_snapshot *s)
 	return ENCODE_CREDIT + bytes * ENCODE_BYTE * ENCODE_COST;
 }
 
+static bool may_encode(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_snapshot *s)
+{
+	const u64 used = x->budget[peer].encoding;
+
+	if (has_credit(x->encoding, now, SHARED_CREDIT) &&
+	    (has_credit(used, now, ENCODE_CREDIT) || has_credit(used, now, encode_credit(s))))
+		return true;
+	x->stats.throttled++;
+	return false;
+}
+
+static void charge_encoding(struct pbft_xfer *x, u64 now, u32 peer, u64 began)
+{
+	const u64 took = now_ns() - began;
+
+	charge(&x->budget[peer].encoding, now, ENCODE_COST * took);
+	charge(&x->encoding, now, SHARED_COST(took));
+}
+
 /*
  * Return the bytes of @r. Return NULL if they are not available, or if @peer has exceeded its
  * budget of encoding time.
@@ -60,17 +85,13 @@ static u64 encode_credit(const struct pbft_snapshot *s)
 static const u8 *page_range(struct pbft_xfer *x, u64 now, u32 peer, const struct xfer_range *r)
 {
 	const u8 *bytes = pbft_xfer_cached(x, r, false);
-	u64 *used = &x->budget[peer].encoding, began;
+	u64 began;
 
-	if (bytes)
+	if (bytes || !may_encode(x, now, peer, r->s))
 		return bytes;
-	if (!has_credit(*used, now, ENCODE_CREDIT) && !has_credit(*used, now, encode_credit(r->s))) {
-		x->stats.throttled++;
-		return NULL;
-	}
 	began = now_ns();
 	bytes = pbft_xfer_cached(x, r, true);
-	charge(used, now, ENCODE_COST * (now_ns() - began));
+	charge_encoding(x, now, peer, began);
 	return bytes;
 }
 
@@ -100,7 +121,7 @@ static bool may_answer(struct pbft_xfer *x, u64 now, u32 peer)
 	return true;
 }
 
-/* Send the requested chunks of the interior @node or, if that is NULL, of a page of @s. */
+/* Send the requested chunks of the encoded @node or, if that is NULL, of a page of @s. */
 static void send_chunks(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req,
 			const struct pbft_snapshot *s, const u8 *node, u64 total)
 {
@@ -125,8 +146,43 @@ static void send_chunks(struct pbft_xfer *x, u64 now, u32 peer, const struct pbf
 	}
 }
 
+static void answer_none(struct pbft_xfer *x, u32 peer, const struct pbft_xfer_hdr *req)
+{
+	x->stats.served_none++;
+	answer(x, peer, req, PBFT_XFER_NONE, le64_to_cpu(req->offset), NULL, 0);
+}
+
+static void serve_changes(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req,
+			  const struct pbft_snapshot *s)
+{
+	const u64 since = min(le64_to_cpu(req->seq), s->seq);
+	const struct xfer_range r = {
+		s, XFER_CHANGES_LEVEL, le32_to_cpu(req->index), le64_to_cpu(req->offset),
+		(1 + req->more) * xfer_chunk_max(x),
+	};
+	const struct xfer_cached *c = pbft_xfer_cached_changes(x, &r, since, false);
+
+	if (!c) {
+		u64 began;
+
+		if (!may_encode(x, now, peer, s))
+			return;
+		began = now_ns();
+		c = pbft_xfer_cached_changes(x, &r, since, true);
+		charge_encoding(x, now, peer, began);
+	}
+	if (!c)
+		answer_none(x, peer, req);
+	else if (r.off >= c->len)
+		x->stats.unexpected++;
+	else
+		send_chunks(x, now, peer, req, s, c->buf, c->len);
+}
+
 static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req, u32 len)
 {
+	const bool changes = req->level == PBFT_TREE_PAGE_LEVEL &&
+			     le16_to_cpu(req->rest) == PBFT_XFER_CHANGES;
 	u8 node[PBFT_TREE_NODE_MAX] __aligned(8);
 	u64 total, off = le64_to_cpu(req->offset);
 	u32 index = le32_to_cpu(req->index);
@@ -145,10 +201,13 @@ static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer
 	x->served_at = now;
 	interior = req->level < PBFT_TREE_PAGE_LEVEL;
 	memcpy(root.b, req->data, sizeof(root.b));
-	s = pbft_store_peer_snapshot(x->st, now, le64_to_cpu(req->seq), &root);
+	s = pbft_store_peer_snapshot(x->st, now, changes ? U64_MAX : le64_to_cpu(req->seq), &root);
 	if (!s) {
-		x->stats.served_none++;
-		answer(x, peer, req, PBFT_XFER_NONE, off, NULL, 0);
+		answer_none(x, peer, req);
+		return;
+	}
+	if (changes) {
+		serve_changes(x, now, peer, req, s);
 		return;
 	}
 	total = interior ? pbft_tree_encode(&s->tree, req->level, index, node) :

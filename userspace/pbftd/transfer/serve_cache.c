@@ -295,3 +295,24 @@ const u8 *pbft_xfer_cached(struct pbft_xfer *x, const struct xfer_range *r, bool
 {
 	return (r->level == PBFT_TREE_SKETCH_LEVEL ? sketch_bytes : page_bytes)(x, r, encode);
 }
+
+/* ---- changes --------------------------------------------------------------------------- */
+
+const struct xfer_cached *pbft_xfer_cached_changes(struct pbft_xfer *x, const struct xfer_range *r,
+						   u64 since, bool encode)
+{
+	struct xfer_cached *c = find(x, r, since);
+	struct buf o = { 0 };
+
+	if (!c && encode) {
+		if (buf_add_u32(&o, 0) || pbft_key_log_changes(x->st, r->s, r->page, since, &o)) {
+			free(o.data);
+			return NULL;
+		}
+		buf_set_u32(&o, 0, o.len);
+		c = add(x, r, since, o.data, o.len);
+	}
+	if (c)
+		c->fully_sent = r->off + r->len >= c->len;
+	return c;
+}

@@ -22,5 +22,11 @@ u64 pbft_xfer_encoded_size(const struct pbft_tree_node *page, u8 level);
  * work is needed than one request may cause.
  */
 const u8 *pbft_xfer_cached(struct pbft_xfer *x, const struct xfer_range *r, bool encode);
+/*
+ * Return the changes of r->page since batch @since, behind their size, or NULL. Unless @encode is
+ * set, only the cache is searched.
+ */
+const struct xfer_cached *pbft_xfer_cached_changes(struct pbft_xfer *x, const struct xfer_range *r,
+						   u64 since, bool encode);
 
 #endif /* PBFT_PBFTD_TRANSFER_SERVE_CACHE_H */

@@ -4,6 +4,9 @@
  * if its stored digest matches that in the state being fetched. But corruption on the disk leaves
  * the stored digest unchanged, so this file hashes the page's bytes again. A page that turns out to
  * be damaged is fetched from a peer.
+ *
+ * A replica that merely lags does not read its summed pages, because catching up must not cost more
+ * than what it has missed. The background scrub checks those pages afterwards.
  */
 #include "lib/log/log.h"
 #include "store/scrub.h"
@@ -40,8 +43,10 @@ int pbft_xfer_check(struct pbft_xfer *x, bool *done)
 	u64 sum = 0;
 	const bool mine = pbft_store_idle(st);
 	int err = pbft_store_begin(st);
+	const bool lags = !err && st->summed && x->head.seq > st->head.seq &&
+			  pbft_store_counts_match(st);
 
-	for (page = 0; !err && page < PBFT_TREE_PAGES; page++) {
+	for (page = lags ? PBFT_TREE_SPACE_PAGES : 0; !err && page < PBFT_TREE_PAGES; page++) {
 		u64 bytes = 0;
 
 		if (test_bit(page, st->sound) || test_bit(page, st->damaged) ||

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <malloc.h>
 #include <stdio.h>
+#include "store/changes.h"
 #include "store/install.h"
 #include "store/page_reader.h"
 #include "store/page_reuse.h"
@@ -22,7 +23,8 @@ static bool page_matches(const struct pbft_store *st, u32 page, const struct pbf
 bool pbft_store_has_page(const struct pbft_store *st, u32 page,
 			 const struct pbft_tree_node *want)
 {
-	if (!test_bit(page, st->dirty) && page_matches(st, page, want))
+	if ((!test_bit(page, st->dirty) && page_matches(st, page, want)) ||
+	    pbft_patch_base(st, page, want))
 		return true;
 	return st->staged[page] && pbft_tree_node_eq(&st->stage_node[page], want);
 }
@@ -78,6 +80,28 @@ static u64 leaf_bytes(MDB_txn *txn, MDB_dbi dbi)
 	return mdb_stat(txn, dbi, &stat) ? U32_MAX : (u64)stat.ms_leaf_pages * stat.ms_psize;
 }
 
+static void measure_tables(struct pbft_install *in)
+{
+	struct pbft_store *st = in->st;
+
+	in->old_bytes = leaf_bytes(st->txn, st->kv) + leaf_bytes(st->txn, st->leaf);
+}
+
+static int patch_pages(struct pbft_install *in)
+{
+	int err = 0;
+
+	measure_tables(in);
+	for (u32 i = 0; !err && i < PBFT_TREE_SPACE_PAGES; i++) {
+		/* Only a patch tells the key log which keys it changes. */
+		if (test_bit(i, in->pages))
+			err = pbft_key_log_restart(in->st);
+		if (!err && test_bit(i, in->patched))
+			err = pbft_patch_install(in, i);
+	}
+	return err;
+}
+
 static int replace_pages(struct pbft_install *in)
 {
 	struct pbft_store *st = in->st;
@@ -90,8 +114,8 @@ static int replace_pages(struct pbft_install *in)
 	 * the old index if the old or the new state has format 2 (summed).
 	 */
 	in->before.summed = in->was_summed || st->summed;
-	in->old_bytes = leaf_bytes(st->txn, st->kv) + leaf_bytes(st->txn, st->leaf);
-	err = pbft_install_merge(in);
+	measure_tables(in);
+	err = pbft_install_merge(in) ?: patch_pages(in);
 	for (u32 i = PBFT_TREE_SPACE_PAGES; !err && i < PBFT_TREE_PAGES; i++)
 		if (test_bit(i, in->pages))
 			err = install_sessions(in, i);
@@ -142,9 +166,16 @@ static int install_pages(struct pbft_install *in, u64 seq)
 		if (!pbft_store_has_page(st, i, &target->page[i]))
 			return -EAGAIN;
 	pbft_store_log_difference(st, target, seq);
-	for (i = 0; i < PBFT_TREE_PAGES; i++)
-		if (!page_matches(st, i, &target->page[i]))
+	for (i = 0; i < PBFT_TREE_PAGES; i++) {
+		const enum pbft_patch_base base = pbft_patch_base(st, i, &target->page[i]);
+
+		if (page_matches(st, i, &target->page[i]))
+			continue;
+		if (base != PBFT_PATCH_LOCAL)
 			__set_bit(i, in->pages);
+		if (base != PBFT_PATCH_NONE)
+			__set_bit(i, in->patched);
+	}
 	err = adopt_format(in) ?: clean_up(st) ?: replace_pages(in);
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
 		if (test_bit(i, in->pages))
@@ -159,13 +190,13 @@ static int check_counts(struct pbft_store *st)
 	       pbft_store_damaged(st, "the index has entries without a key or session");
 }
 
-/* Mark the installed pages as verified. */
-static void note_installed(struct pbft_store *st, const struct pbft_tree *before)
+/* Mark the replaced pages as verified. */
+static void note_installed(const struct pbft_install *in)
 {
-	u32 i;
+	struct pbft_store *st = in->st;
 
-	for (i = 0; i < PBFT_TREE_PAGES; i++)
-		if (!page_matches(st, i, &before->page[i]))
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
+		if (test_bit(i, in->pages))
 			__set_bit(i, st->sound);
 	memset(st->damaged, 0, sizeof(st->damaged));
 	pbft_store_reset_staged(st);
@@ -224,7 +255,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		st->head = old;
 		st->summed = in.was_summed;
 	} else {
-		note_installed(st, before);
+		note_installed(&in);
 		st->installs++;
 		err = pbft_store_compute_usage(st);
 	}
@@ -236,6 +267,8 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	 */
 	if (err && in.partial)
 		return err == -EAGAIN ? pbft_store_damaged(st, "a staged page is missing") : err;
+	if (err == -EIO)
+		pbft_patches_free(st);
 	if (err == -EIO && unstage_corrupt(st))
 		err = -EAGAIN;
 	if (err == -EIO && !st->btree_corrupt) {

@@ -88,7 +88,7 @@ static bool old_keys_are_valid(struct pbft_install *in, struct stream *s)
 
 static int open_stream(struct pbft_install *in, struct stream *s, u32 page)
 {
-	const u64 size = in->target->page[page].size;
+	const u64 size = in->st->stage_node[page].size;
 	struct pbft_store *st = in->st;
 	const u8 *data;
 	int err = pbft_store_staged_in(st, in->before.txn, page, &data);
