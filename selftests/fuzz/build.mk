@@ -28,7 +28,7 @@ fuzz-client-mocks := client-env
 fuzz-client-lib := $(call fuzz-wrap,recvmmsg sendmmsg clock_gettime getrandom pbft_pubkey \
 	pbft_shared_secret pbft_mac pbft_mac_ok)
 fuzz-members-src := selftests/members/fixture.c
-$(foreach t,db xfer mvcc open,$(eval fuzz-$(t)-mocks := db) \
+$(foreach t,db xfer changes mvcc open,$(eval fuzz-$(t)-mocks := db) \
 	$(eval fuzz-$(t)-lib := $(call fuzz-wrap,pbft_store_precheck)))
 fuzz-open-lib += $(call fuzz-wrap,pbft_signature_verify)
 fuzz-etcd-mocks := hash

@@ -116,7 +116,7 @@ search()
 	# Allow long inputs from the start for the slow targets. libFuzzer would otherwise keep
 	# their inputs short for hours.
 	case $1 in
-	db | xfer | step) long=-len_control=0 ;;
+	db | xfer | changes | step) long=-len_control=0 ;;
 	*) long= ;;
 	esac
 	nice -n 10 timeout --foreground $((seconds + 600)) "$prog" -max_total_time="$seconds" -timeout="$HANGS" \

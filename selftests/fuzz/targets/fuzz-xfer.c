@@ -39,11 +39,12 @@ struct run {
 	u32 installed;
 };
 
-static struct fuzz_db behind, ahead;
+/* One of each for state format 1, and one for format 2, whose pages travel as changes. */
+static struct fuzz_db behind[2], ahead[2];
 static struct datagram fetcher_queue[QUEUE], server_queue[QUEUE];
 /* The store to fetch from. It stays open across inputs, because transfers only read it. */
-static struct pbft_store *source;
-static struct pbft_digest source_root;
+static struct pbft_store *source[2];
+static struct pbft_digest source_root[2];
 
 static struct pbft_store *open_store(const struct fuzz_db *db)
 {
@@ -58,15 +59,20 @@ static struct pbft_store *open_store(const struct fuzz_db *db)
 
 static void close_source(void)
 {
-	pbft_store_close(source);
+	pbft_store_close(source[0]);
+	pbft_store_close(source[1]);
 }
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
-	db_make(&behind, BEHIND);
-	db_make(&ahead, AHEAD);
-	source = open_store(&ahead);
-	fuzz_check(!pbft_store_checkpoint(source, &source_root), "%s", source->err);
+	for (u32 i = 0; i < 2; i++) {
+		behind[i].summed = i;
+		ahead[i].summed = i;
+		db_make(&behind[i], BEHIND);
+		db_make(&ahead[i], AHEAD);
+		source[i] = open_store(&ahead[i]);
+		fuzz_check(!pbft_store_checkpoint(source[i], &source_root[i]), "%s", source[i]->err);
+	}
 	atexit(close_source);
 	return 0;
 }
@@ -166,6 +172,7 @@ static void stray(struct run *r, struct side *s)
 		h->version = PBFT_XFER_VERSION;
 		h->type = 1 + h->type % 3;
 		h->level %= 6;
+		h->rest &= cpu_to_le16(PBFT_XFER_CHANGES);
 		if (b & 1)
 			h->seq = cpu_to_le64(r->head.seq);
 		if (d.len == sizeof(*h) + PBFT_DIGEST_LEN)
@@ -270,13 +277,14 @@ static void side_start(struct side *s, struct pbft_store *st, struct datagram *q
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 {
 	struct run r = { .in = { data, size }, .now = 1000 * MS };
-	u32 mtu = fuzz_u8(&r.in) & 1 ? 512 : MTU, i;
+	const u8 choice = fuzz_u8(&r.in), summed = choice >> 1 & 1;
+	u32 mtu = choice & 1 ? 512 : MTU, i;
 
 	the_run = &r;
-	side_start(&r.fetcher, open_store(&behind), fetcher_queue, mtu);
-	side_start(&r.server, source, server_queue, mtu);
-	r.root = source_root;
-	r.head = source->head;
+	side_start(&r.fetcher, open_store(&behind[summed]), fetcher_queue, mtu);
+	side_start(&r.server, source[summed], server_queue, mtu);
+	r.root = source_root[summed];
+	r.head = source[summed]->head;
 	fetch(&r);
 	for (i = 0; i < 256 && r.in.left; i++)
 		call(&r, fuzz_u8(&r.in));

@@ -6,7 +6,7 @@ import shutil
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Optional
+from typing import Any, Optional
 
 from . import injector
 from .cluster import CONF, FULL_SIZES, Members, output_of
@@ -235,6 +235,29 @@ def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
         victim.wipe(database, journal)
         shutil.copy(CONF, victim.conf)
     victim.start()
+
+
+def lying_peer(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    """Stop a voter until it must fetch a state, and let another one lie to it about the changes."""
+    voters = monitor.members().voters
+    liar = rng.choice([m for m in voters if m.byzantine] or voters)
+    victim = rng.choice([m for m in voters if m is not liar])
+    monitor.log(f"{liar} lies about changes")
+    liar.set_forger("lying-pbftd")
+    monitor.settle()
+    monitor.log(f"{victim} is stopped, and falls behind")
+    victim.kill()
+    # Peers keep their log for one window below the stable checkpoint.
+    status: dict[str, Any] = {}
+    monitor.wait(f"the status of {liar}", lambda: status.update(liar.status()) or "h" in status)
+    enough = status["h"] + 3 * status["config"]["window"]
+    while monitor.digests.latest < enough and victim in monitor.members().voters:
+        monitor.progress(20)
+    victim.start()
+    monitor.settle()
+    lies = liar.log.read_text(errors="replace").count("lying about the changes")
+    monitor.log(f"{victim} has caught up beside {lies} lies")
+    liar.set_forger("")
 
 
 def cut_off(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
