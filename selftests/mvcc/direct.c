@@ -358,7 +358,7 @@ void direct_restore(void)
 {
 	struct pbft_origin origin;
 
-	must(pbft_store_origin(direct.st, &origin));
+	must(pbft_store_begin(direct.st) ?: pbft_store_origin(direct.st, &origin));
 	origin.restores++;
 	must(pbft_store_set_origin(direct.st, &origin));
 }

@@ -363,7 +363,7 @@ static void check_purged(void)
 	ok(!pbft_store_verify(direct.st), "the database verifies after the compaction");
 }
 
-enum { ORDER_READS = 1, VERSION_3 = 2, LONG_KEYS = 4, DEFER = 8 };
+enum { ORDER_READS = 1, VERSION_3 = 2, LONG_KEYS = 4, DEFER = 8, VERSION_4 = 16 };
 
 static void run(const char *name, u32 how, u32 steps)
 {
@@ -378,6 +378,8 @@ static void run(const char *name, u32 how, u32 steps)
 	for (u32 i = 0; i < WATCHES; i++)
 		change_watch(&watchers[i]);
 	for (u32 i = 0; i < steps && !model.wrong; i++) {
+		if (how & VERSION_4 && i == (how & VERSION_3 ? steps / 3 : 0))
+			pbft_store_enable_version(direct.st, 4);
 		run_group();
 		steps_deferred += deferring && direct_records(MVCC_DELETION);
 		if (one_in(6))
@@ -403,10 +405,10 @@ int main(void)
 		bytes[i] = random_below(256);
 	run("reads are not ordered", 0, steps);
 	run("reads are ordered", ORDER_READS, steps / 3);
-	run("cluster version 3", VERSION_3, steps / 3);
-	run("long keys", VERSION_3 | LONG_KEYS, steps / 2);
-	run("large deletions", VERSION_3 | DEFER, steps);
-	run("large deletions of long keys", VERSION_3 | DEFER | LONG_KEYS, steps / 2);
+	run("cluster version 3, then 4", VERSION_3 | VERSION_4, steps / 3);
+	run("long keys", VERSION_4 | LONG_KEYS, steps / 2);
+	run("large deletions", VERSION_3 | VERSION_4 | DEFER, steps);
+	run("large deletions of long keys", VERSION_3 | VERSION_4 | DEFER | LONG_KEYS, steps / 2);
 	ok(steps_deferred, "%u steps ran during a large deletion", steps_deferred);
 	diag("%llu watches were ended by compaction", (unsigned long long)watches_compacted);
 	return done_testing();

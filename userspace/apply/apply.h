@@ -68,6 +68,10 @@ struct pbft_apply {
 	u64 last_seq;
 	u32 last_installs;
 	u32 version;		/* the cluster version that was enabled before that batch */
+	/* What the service has derived from its keys. It holds while st->cache.changes is @changes. */
+	struct pbft_memo {
+		u64 changes, number[16];
+	} memo;
 	struct pbft_budget budget;
 	struct pbft_holders holders;
 };

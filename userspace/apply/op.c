@@ -29,45 +29,49 @@ static bool wrote_too_much(const struct pbft_op *op)
 	return op->written > PBFT_OP_WRITES_MAX && !pbft_service_enforces_limit(op->st);
 }
 
-int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value, u32 vlen)
+static u64 entry_size(u32 klen, const MDB_val *value)
 {
-	const u64 size = 8 + (u64)klen + vlen, used = op->st->used;
-	struct pbft_store *st = op->st;
-	int ret = pbft_quota_charge(st, key, klen, vlen);
+	return value ? 8 + (u64)klen + value->mv_size : 0;
+}
 
-	if (ret <= 0)
-		return ret;
-	/*
-	 * Count both the new entry and the one that it replaces as written bytes. The state has
-	 * grown by st->used - used, so the old entry's size is @size minus that growth. The two
-	 * sizes add up to 2 * size minus the growth.
-	 */
+/* Replace the value @old of @key by @new. NULL stands for no entry. Return like pbft_op_put(). */
+static int replace(struct pbft_op *op, const void *key, u32 klen, const MDB_val *old, MDB_val *new)
+{
+	const u64 old_size = entry_size(klen, old), size = entry_size(klen, new);
+	struct pbft_store *st = op->st;
+
+	if (!pbft_quota_charge(st, old_size, size))
+		return 0;
 	op->writes++;
-	op->written += 2 * size + used - st->used;
+	op->written += old_size + size;
 	if (wrote_too_much(op))
 		return 0;
 	changed(st, key, klen);
-	pbft_trace_write(op, key, klen, &(MDB_val){ vlen, (void *)value });
-	return pbft_wcache_put(st, PBFT_TABLE_KV, key, klen, value, vlen) ?: 1;
+	pbft_trace_write(op, key, klen, new);
+	return pbft_wcache_replace(st, &(MDB_val){ klen, (void *)key }, old, new) ?: 1;
+}
+
+int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value, u32 vlen)
+{
+	MDB_val old;
+	const int err = pbft_store_get(op->st, op->st->txn, op->st->kv, key, klen, &old);
+
+	if (err && err != -ENOENT)
+		return err;
+	return replace(op, key, klen, err ? NULL : &old, &(MDB_val){ vlen, (void *)value });
+}
+
+int pbft_op_put_new(struct pbft_op *op, const void *key, u32 klen, const void *value, u32 vlen)
+{
+	return replace(op, key, klen, NULL, &(MDB_val){ vlen, (void *)value });
 }
 
 int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen)
 {
-	struct pbft_store *st = op->st;
-	const u64 used = st->used;
-	MDB_val v;
-	int err = pbft_store_get(st, st->txn, st->kv, key, klen, &v) ?:
-		  pbft_quota_uncharge(st, key, klen);
+	MDB_val old;
 
-	if (err)
-		return err;
-	op->writes++;
-	op->written += used - st->used;
-	if (wrote_too_much(op))
-		return 0;
-	changed(st, key, klen);
-	pbft_trace_write(op, key, klen, NULL);
-	return pbft_wcache_del(st, PBFT_TABLE_KV, key, klen) ?: 1;
+	return pbft_store_get(op->st, op->st->txn, op->st->kv, key, klen, &old) ?:
+	       replace(op, key, klen, &old, NULL);
 }
 
 /* ---- ranges of keys ----------------------------------------------------------------- */

@@ -100,6 +100,8 @@ int pbft_op_get(struct pbft_op *op, const void *key, u32 klen, MDB_val *value);
  * written more than PBFT_OP_WRITES_MAX; the operation must then be refused.
  */
 int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value, u32 vlen);
+/* Like pbft_op_put(), but without a lookup, for a key that cannot exist yet. */
+int pbft_op_put_new(struct pbft_op *op, const void *key, u32 klen, const void *value, u32 vlen);
 /*
  * Return 1 if the key was deleted, 0 if the operation has written too much and must be refused,
  * -ENOENT if the key does not exist, or an error.

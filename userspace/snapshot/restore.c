@@ -228,10 +228,19 @@ static bool exceeds_old_mvcc(const struct pbft_page_entry *e)
 	       (type == 'L' && mvcc_get(&lease, 8) > PBFT_MVCC_KEYS_MAX);
 }
 
+/* State format 1 has no cluster version 4, so give an event of mvcc its older key there. */
+static struct pbft_snap_entry in_format_of(const struct pbft_store *st, struct pbft_snap_entry r)
+{
+	if (!st->summed && pbft_is_in_sequence(st->paging, r.e.key, r.e.klen))
+		r.page = pbft_tree_page_of(st->paging, PBFT_SPACE_KV, r.e.key, --r.e.klen);
+	return r;
+}
+
 static int record(struct pbft_snap_consumer *c, const struct pbft_snap_entry *entry)
 {
 	struct restore *r = container_of(c, struct restore, consumer);
 	const struct pbft_page_entry *e = &entry->e;
+	struct pbft_snap_entry pair;
 	int rc;
 
 	if (entry->type == PBFT_SNAP_SESSION) {
@@ -245,7 +254,8 @@ static int record(struct pbft_snap_consumer *c, const struct pbft_snap_entry *en
 				      "the snapshot has a key of %u bytes with a value of %u bytes, which is more than this release stores",
 				      e->klen, e->vlen);
 	r->exceeds_old_mvcc |= exceeds_old_mvcc(e);
-	rc = put_pair(r->st, entry);
+	pair = in_format_of(r->st, *entry);
+	rc = put_pair(r->st, &pair);
 	r->uncommitted += 2 * e->klen + e->vlen + PAIR_OVERHEAD;
 	if (!rc && r->uncommitted >= COMMIT_BYTES)
 		rc = commit_part(r);

@@ -171,19 +171,14 @@ static int savepoint_log(struct pbft_store *st, enum pbft_table table, const MDB
 	return pbft_changes_add(st, &st->savepoint.log, table, key, err ? NULL : &old);
 }
 
-static int change(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
-		  MDB_val *val)
+static int set_dirty(struct pbft_store *st, enum pbft_table table, const MDB_val *key, MDB_val *val)
 {
-	const MDB_val k = { klen, (void *)key };
 	struct pbft_wcache *c = &st->cache;
-	struct pbft_cached *e;
-	const int err = savepoint_log(st, table, &k);
+	struct pbft_cached *e = set(st, table, key, val);
 
-	if (err)
-		return err;
-	e = set(st, table, &k, val);
 	if (!e)
 		return -ENOMEM;
+	c->changes += table == PBFT_TABLE_KV;
 	if (!e->dirty) {
 		c->dirty[c->n_dirty++] = e;
 		e->dirty = c->n_dirty;
@@ -191,6 +186,22 @@ static int change(struct pbft_store *st, enum pbft_table table, const void *key,
 	if (val)
 		*val = pbft_cached_value(e);
 	return 0;
+}
+
+static int change(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
+		  MDB_val *val)
+{
+	const MDB_val k = { klen, (void *)key };
+
+	return savepoint_log(st, table, &k) ?: set_dirty(st, table, &k, val);
+}
+
+int pbft_wcache_replace(struct pbft_store *st, const MDB_val *key, const MDB_val *old, MDB_val *val)
+{
+	const int err = !st->savepoint.held ? 0 :
+			pbft_changes_add(st, &st->savepoint.log, PBFT_TABLE_KV, key, old);
+
+	return err ?: set_dirty(st, PBFT_TABLE_KV, key, val) ?: pbft_wcache_enforce_limit(st);
 }
 
 int pbft_wcache_enforce_limit(struct pbft_store *st)
@@ -293,6 +304,7 @@ void pbft_wcache_clear(struct pbft_store *st)
 {
 	drop(&st->cache, true);
 	st->cache.n_dirty = 0;
+	st->cache.changes++;
 }
 
 void pbft_wcache_free(struct pbft_store *st)

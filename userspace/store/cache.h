@@ -48,6 +48,8 @@ struct pbft_cached *pbft_wcache_unlink_clean(struct pbft_cached *t);
 
 int pbft_wcache_put(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
 		   const void *value, u32 vlen);
+/* Set a key of the service to @val. Its current value is @old. NULL stands for no record. */
+int pbft_wcache_replace(struct pbft_store *st, const MDB_val *key, const MDB_val *old, MDB_val *val);
 /* Make room for a value of val->mv_size bytes, which the caller must then write to val->mv_data. */
 int pbft_wcache_reserve(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
 		       MDB_val *val);

@@ -9,45 +9,15 @@
 #include <errno.h>
 #include "service_ops.h"
 
-static u64 entry_size(u32 klen, u32 vlen)
+bool pbft_quota_charge(struct pbft_store *st, u64 old, u64 size)
 {
-	return 8 + (u64)klen + vlen;
-}
-
-/* Set *@size to the accounted size of @key's entry, or to 0 if there is none. */
-static int size_now(struct pbft_store *st, const u8 *key, u32 klen, u64 *size)
-{
-	MDB_val v;
-	const int err = pbft_store_get(st, st->txn, st->kv, key, klen, &v);
-
-	*size = err ? 0 : entry_size(klen, v.mv_size);
-	return err == -ENOENT ? 0 : err;
-}
-
-int pbft_quota_charge(struct pbft_store *st, const u8 *key, u32 klen, u32 vlen)
-{
-	const u64 size = entry_size(klen, vlen);
-	u64 old;
-	int err = size_now(st, key, klen, &old);
-
-	if (err)
-		return err;
 	if (size > old &&
 	    st->used + st->results - old + size > st->limit && !pbft_service_enforces_limit(st)) {
 		st->refused = true;
-		return 0;
+		return false;
 	}
 	st->used += size - old;
-	return 1;
-}
-
-int pbft_quota_uncharge(struct pbft_store *st, const u8 *key, u32 klen)
-{
-	u64 old;
-	int err = size_now(st, key, klen, &old);
-
-	st->used -= old;
-	return err;
+	return true;
 }
 
 /*

@@ -86,12 +86,10 @@ void pbft_store_op_end(struct pbft_store *st, const struct pbft_op_savepoint *st
 /* ---- space accounting (quota.c) --------------------------------------------- */
 
 /*
- * Account in st->used for setting @key to a value of @vlen bytes. Return 1 on success, 0 if the
- * write would exceed the store's size limit, or -errno.
+ * Account in st->used for replacing an entry of @old bytes by one of @size bytes. A missing entry has
+ * 0 bytes. Return false if that would exceed the store's size limit.
  */
-int pbft_quota_charge(struct pbft_store *st, const u8 *key, u32 klen, u32 vlen);
-/* Subtract the size of @key's entry from st->used. Call this before deleting the key. */
-int pbft_quota_uncharge(struct pbft_store *st, const u8 *key, u32 klen);
+bool pbft_quota_charge(struct pbft_store *st, u64 old, u64 size);
 /* Recompute st->used after the state was loaded or replaced. */
 int pbft_store_compute_usage(struct pbft_store *st);
 /*

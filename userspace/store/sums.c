@@ -18,8 +18,8 @@
 #define CHUNK		102
 /*
  * Page sizes in bytes that decide which pages' homomorphic hashes are saved in the database table
- * "sums". A rewrite of that table saves the hash of every page larger than STORE_MAY. The table is
- * rewritten when a page larger than STORE_MUST has no saved hash.
+ * "sums". A rewrite of that table saves the hash of every page larger than STORE_MAY. A page
+ * that grows beyond STORE_MUST has its hash added at once.
  */
 #define STORE_MAY	2048
 #define STORE_MUST	8192
@@ -177,20 +177,21 @@ static bool exceeds(const struct pbft_sums *s, u32 page, u64 bytes)
 	return test_bit(page, s->valid) && s->page[page].size + s->page[page].index > bytes;
 }
 
-static int rewrite(struct pbft_store *st, struct pbft_sums *s)
+/*
+ * Add the hashes of the pages above @bytes that the table lacks. Its log has no change of those
+ * pages, because a page only leaves s->stored together with a rewrite.
+ */
+static int store_larger(struct pbft_store *st, struct pbft_sums *s, u64 bytes)
 {
-	int err = pbft_sums_erase(st);
+	int err = 0;
 
-	memset(s->stored, 0, sizeof(s->stored));
-	s->logged = 0;
-	s->rewrite = false;
-	s->changed = true;
 	for (u32 page = 0; !err && page < PAGES; page++) {
 		const struct pbft_summed *p = &s->page[page];
 
-		if (!exceeds(s, page, STORE_MAY))
+		if (test_bit(page, s->stored) || !exceeds(s, page, bytes))
 			continue;
 		__set_bit(page, s->stored);
+		s->changed = true;
 		err = put(st, page,
 			  &(struct sum_rec){ cpu_to_le64(p->size), cpu_to_le64(p->index), p->hash },
 			  sizeof(struct sum_rec));
@@ -198,17 +199,22 @@ static int rewrite(struct pbft_store *st, struct pbft_sums *s)
 	return err;
 }
 
+static int rewrite(struct pbft_store *st, struct pbft_sums *s)
+{
+	memset(s->stored, 0, sizeof(s->stored));
+	s->logged = 0;
+	s->rewrite = false;
+	s->changed = true;
+	return pbft_sums_erase(st) ?: store_larger(st, s, STORE_MAY);
+}
+
 int pbft_sums_save(struct pbft_store *st)
 {
 	struct pbft_sums *s = st->sums;
-	int err;
 
 	if (!s || !st->summed)
 		return 0;
-	for (u32 page = 0; page < PAGES; page++)
-		s->rewrite |= !test_bit(page, s->stored) && exceeds(s, page, STORE_MUST);
-	err = write_pending(st, s);
-	return err || !s->rewrite ? err : rewrite(st, s);
+	return write_pending(st, s) ?: s->rewrite ? rewrite(st, s) : store_larger(st, s, STORE_MUST);
 }
 
 void pbft_sums_ended(struct pbft_store *st, bool committed)

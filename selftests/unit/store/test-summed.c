@@ -153,6 +153,39 @@ static void test_cost(void)
 	pbft_store_close(other);
 }
 
+static size_t sum_records(struct pbft_store *st)
+{
+	MDB_stat stat;
+
+	must(st, pbft_store_begin(st) ?: -mdb_stat(st->txn, st->sums_db, &stat));
+	return stat.ms_entries;
+}
+
+static void test_first_sum(void)
+{
+	static const u8 large[10000];
+	struct pbft_store *st = store("first", true);
+	size_t before;
+
+	put_all(st, 1);
+	checkpoint(st);
+	for (u32 version = 2; version < 5; version++) {
+		put(st, 0, version);
+		checkpoint(st);
+	}
+	before = sum_records(st);
+	must(st, pbft_wcache_put(st, PBFT_TABLE_KV, "key", 3, large, sizeof(large)));
+	checkpoint(st);
+	ok(before > 2 && sum_records(st) == before + 1, "a page's first sum does not rewrite the table");
+	put(st, 1, 5);
+	must(st, pbft_wcache_put(st, PBFT_TABLE_KV, "key", 3, large, sizeof(large) - 1) ?:
+		 pbft_store_commit(st));
+	st = reopen(st, "first");
+	checkpoint(st);
+	ok(!pbft_store_verify(st), "the log of the sums then applies to both pages");
+	pbft_store_close(st);
+}
+
 static void decide(struct pbft_store *st)
 {
 	const u64 version = PBFT_VERSION_SUMMED;
@@ -278,6 +311,7 @@ int main(void)
 			colliding[n++] = key;
 	test_vector();
 	test_cost();
+	test_first_sum();
 	test_migration();
 	test_transfer();
 	return done_testing();

@@ -23,10 +23,12 @@ restores()
 
 join_all
 for n in 0 1 2 3; do check "machine $n of a new cluster gets version 4" has_version $n; done
-agree rekey && votes 0 1 2 3
+app put kept 1 && agree rekey && votes 0 1 2 3
 stop 0 1 2 3
 ctl snapshot save "$(db 0)" snapshot || bail "no snapshot: $(cat err)"
 restores 2
+has_value() { "$1/pbftd" --dump-records --db "$2" --service mvcc | tr '\0' ' ' | grep -q 'kept 1'; }
+check "a dump of a restored database has the values" has_value "$bin" restored.2
 check "a restore keeps the version" head_has restored.2 'version 4'
 restores 1 && head_has restored.1 'seq 0' && ! head_has restored.1 'version .*'
 ok $? "a restore in state format 1 drops it"
@@ -39,6 +41,7 @@ check "the old release refuses a restored database" \
 	exits 1 'has format 6' "$old/pbftd" --dump-head --db restored.2 --service mvcc
 "$old/pbftd" --dump-head --check --db restored.1 --service mvcc >out
 ok $? "it opens one that was restored in state format 1"
+check "it finds the values there" has_value "$old" restored.1
 
 rm -r cluster app m0 m1 m2 m3
 init_cluster
@@ -72,7 +75,7 @@ build_release e3f5b443 || bail "this tree lacks release e3f5b443"
 for n in 1 3; do stop $n && run_with "$old" $n && votes $n; done
 for n in 0 1 2 3; do check "beside e3f5b443, machine $n gets version 3" has_version $n 3; done
 for n in $(seq 20); do app put more "$n"; done
-votes 0 1 2 3 && [ -z "$(grep -l 'digest mismatch\|version is now 4' log.?)" ]
+votes 0 1 2 3 && ! grep -q 'digest mismatch\|version is now 4' log.?
 ok $? "version 4 waits for e3f5b443, and no digest differs"
 stop 0
 run_with "$old" 0
@@ -95,9 +98,11 @@ run_with "$old" 3
 check "the old release refuses the database" logs 3 'has format 6'
 within 120 gone "$(cat pid.3)"
 find "$(db 3)" -maxdepth 1 -type f -delete
+: >log.3
 run_with "$old" 3
-check "without a database, it refuses the state of the others" logs 3 'have cluster version 4'
-within 120 gone "$(cat pid.3)"
+logs 3 'fetching the state' && ! ctl wait "$(db 3)" --synced --timeout 3
+ok $? "without a database, it does not accept the state of the others"
+stop 3
 run_with "$bin" 3
 check "the new release fetches that state" votes 3
 stop 3

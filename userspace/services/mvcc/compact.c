@@ -95,15 +95,15 @@ bool mvcc_has_history_to_purge(const struct mvcc *m)
 static int erase_event(struct mvcc *m, struct mvcc_pos pos, u64 *bytes)
 {
 	struct mvcc_event e;
-	struct mvcc_key k;
-	int err = mvcc_event(m, pos, &e);
+	struct mvcc_key event, k;
+	int err = mvcc_find_event(m, pos, &event, &e);
 
 	if (err)
 		return err == -ENOENT ? 0 : err;
 	*bytes += e.v.vlen + (mvcc_is_long(e.key) ? 2 * e.key.len : 0);
 	for (u32 piece = !!e.piece.len; !err && piece * MVCC_PIECE < e.v.vlen; piece++)
 		err = mvcc_erase(m, mvcc_key_number(mvcc_key_pos(&k, MVCC_VALUE_PIECE, pos), piece, 1));
-	return err ?: mvcc_erase(m, mvcc_key_pos(&k, MVCC_EVENT, pos));
+	return err ?: mvcc_erase(m, &event);
 }
 
 /*

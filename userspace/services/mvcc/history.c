@@ -66,13 +66,30 @@ int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 	return 0;
 }
 
+/*
+ * From cluster version 4 on, the key of a new event ends with a byte that puts it in the same page as
+ * its neighbours (store/tree/merkle.c). Older events keep their keys.
+ */
+static struct mvcc_key *event_key(struct mvcc_key *k, struct mvcc_pos pos, bool in_sequence)
+{
+	return mvcc_key_number(mvcc_key_pos(k, MVCC_EVENT, pos), PBFT_EVENT_MARK, in_sequence);
+}
+
+int mvcc_find_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_key *k, struct mvcc_event *e)
+{
+	MDB_val value;
+	int err = mvcc_load(m, event_key(k, pos, m->v4), &value);
+
+	if (err == -ENOENT && m->v4)
+		err = mvcc_load(m, event_key(k, pos, false), &value);
+	return err ?: mvcc_decode_event(m, &(MDB_val){ k->len, k->b }, &value, e);
+}
+
 int mvcc_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 {
 	struct mvcc_key k;
-	MDB_val value;
 
-	return mvcc_load(m, mvcc_key_pos(&k, MVCC_EVENT, pos), &value) ?:
-	       mvcc_decode_event(m, &(MDB_val){ k.len, k.b }, &value, e);
+	return mvcc_find_event(m, pos, &k, e);
 }
 
 /* Get the first event at or after @pos. Try a lookup first, because it is cheaper than a scan. */
@@ -225,7 +242,9 @@ static int store_event(struct mvcc *m, struct pbft_slice key, const struct mvcc_
 	mvcc_put_pos(&w, jump);
 	mvcc_put_string(&w, key);
 	mvcc_put_bytes(&w, value, held);
-	err = err ?: mvcc_store(m, mvcc_key_pos(&k, MVCC_EVENT, v->pos), record, w.len);
+	event_key(&k, v->pos, m->v4);
+	err = err ?: pbft_op_put_new(m->op, k.b, k.len, record, w.len);
+	err = min(err, 0);
 	for (u32 at = held; !err && at < v->vlen; at += MVCC_PIECE) {
 		mvcc_key_number(mvcc_key_pos(&k, MVCC_VALUE_PIECE, v->pos), at / MVCC_PIECE, 1);
 		err = mvcc_store(m, &k, value + at, min_t(u32, v->vlen - at, MVCC_PIECE));

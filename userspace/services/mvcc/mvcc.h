@@ -28,7 +28,7 @@ enum mvcc_record {
 	MVCC_ATTACHED_LONG = 'B',	/* the same for a long key: see attached.c */
 	MVCC_RETENTION = 'C',	/* the voters' votes for automatic compaction */
 	MVCC_DEADLINE = 'D',	/* followed by a deadline and the id of a lease that expires then */
-	MVCC_EVENT = 'E',	/* followed by the event's position in the history */
+	MVCC_EVENT = 'E',	/* followed by the event's position in the history: see history.c */
 	MVCC_HEAD = 'K',	/* followed by a user's key; describes its newest version */
 	MVCC_LEASE = 'L',	/* followed by the lease id */
 	MVCC_META = 'M',
@@ -233,6 +233,8 @@ int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 int mvcc_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e);
 int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e);
 int mvcc_piece(struct mvcc *m, struct mvcc_pos pos, u32 piece, struct pbft_slice *out);
+/* Like mvcc_event(), and set @k to the key of its record. */
+int mvcc_find_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_key *k, struct mvcc_event *e);
 /* Given the newest version of a key in *@v, set *@v to the version at history position @at. */
 int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at);
 int mvcc_write_value(struct mvcc *m, const struct mvcc_version *v, struct pbft_kv_writer *w);

@@ -140,12 +140,13 @@ int mvcc_first(struct mvcc *m, const struct mvcc_key *k, u32 prefix, MDB_val *ke
 
 /*
  * An ordered operation follows the version with which its batch has begun. A read goes by the state,
- * which may be newer than the last batch that this process has executed.
+ * which may be newer than that, and so does a process that has begun no batch.
  */
 int mvcc_init(struct mvcc *m, struct pbft_op *op)
 {
 	u32 version = op->st->apply->version;
-	const int err = op->read && version < PBFT_CLUSTER_VERSION_MAX ?
+	const bool by_state = op->read || !op->st->apply->last_seq;
+	const int err = by_state && version < PBFT_CLUSTER_VERSION_MAX ?
 			pbft_store_enabled_version(op->st, NULL, &version) : 0;
 
 	memset(m, 0, offsetof(struct mvcc, deletion));
@@ -168,21 +169,44 @@ static u64 revision_of_time(const struct mvcc *m)
 	return m->v3 ? (max_t(u64, m->op->time, YEAR_2025) - YEAR_2025) / 10000 : m->op->time / 1000;
 }
 
+/* An open write transaction may change the records without the cache, and so without notice. */
+static void remember(const struct mvcc *m)
+{
+	const struct pbft_store *st = m->op->st;
+	struct pbft_memo *memo = &st->apply->memo;
+
+	_Static_assert(2 + META_NUMBERS <= ARRAY_SIZE(memo->number), "the memo has room");
+	*memo = (struct pbft_memo){ st->cache.changes, { st->txn ? 0 : m->revision, m->restored } };
+	memcpy(memo->number + 2, &m->meta, sizeof(m->meta));
+}
+
+/* A read looks the records up, because that tells the read cache what its result depends on. */
+static bool recall(struct mvcc *m)
+{
+	const struct pbft_store *st = m->op->st;
+	const struct pbft_memo *memo = &st->apply->memo;
+
+	if (m->op->read || !memo->number[0] || memo->changes != st->cache.changes)
+		return false;
+	m->revision = memo->number[0];
+	m->restored = memo->number[1];
+	memcpy(&m->meta, memo->number + 2, sizeof(m->meta));
+	return true;
+}
+
 /*
- * Prepare @m for executing @op. The current revision is derived from the last event, which is never
- * purged, so that a put need not write a revision counter.
+ * The current revision is derived from the last event, which is never purged, so that a put need not
+ * write a revision counter. That takes a scan, so each write leaves its result for the next one.
  */
-int mvcc_begin(struct mvcc *m, struct pbft_op *op)
+static int load_revision(struct mvcc *m)
 {
 	const u8 after_events = MVCC_EVENT + 1;
+	struct pbft_op *op = m->op;
 	struct pbft_origin origin;
 	struct mvcc_key k;
 	MDB_val last;
-	int err = mvcc_init(m, op);
+	int err = mvcc_load_numbers(m, mvcc_key(&k, MVCC_META), (u64 *)&m->meta, META_NUMBERS);
 
-	if (err || mvcc_begin_from_stamp(m))
-		return err;
-	err = mvcc_load_numbers(m, mvcc_key(&k, MVCC_META), (u64 *)&m->meta, META_NUMBERS);
 	if (err && err != -ENOENT)
 		return err;
 	err = pbft_store_origin(op->st, &origin) ?: pbft_op_key_before(op, &after_events, 1, &last);
@@ -190,8 +214,20 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 		return err;
 	if (!err && *(u8 *)last.mv_data == MVCC_EVENT)
 		m->revision = mvcc_number_at(&last, 1, 8);
-	m->next.rev = m->revision + 1;
 	m->restored = origin.restores;
+	return 0;
+}
+
+int mvcc_begin(struct mvcc *m, struct pbft_op *op)
+{
+	int err = mvcc_init(m, op);
+
+	if (err || mvcc_begin_from_stamp(m))
+		return err;
+	err = recall(m) ? 0 : load_revision(m);
+	if (err)
+		return err;
+	m->next.rev = m->revision + 1;
 	/*
 	 * After a restore from a snapshot, jump past every revision that the original cluster can
 	 * have reached. Jump at least to the current time, to also get past any earlier cluster
@@ -213,6 +249,8 @@ int mvcc_end(struct mvcc *m)
 			mvcc_store_numbers(m, mvcc_key(&k, MVCC_META), (u64 *)&m->meta, META_NUMBERS);
 
 	mvcc_offer_stamp(m);
+	if (!err)
+		remember(m);
 	return err;
 }
 

@@ -147,6 +147,19 @@ void pbft_tree_init(struct pbft_tree *t, bool summed)
 	pbft_tree_build(t, NULL);
 }
 
+/*
+ * Events fill the pages in turn, RUN revisions or events at a time. A commit then appends to the
+ * index of a few pages, instead of changing that of a random page for each event.
+ */
+static u32 page_of_event(const u8 *key)
+{
+	enum { RUN = 64 };
+	/* The higher bytes would only add multiples of the number of pages. */
+	const u32 revision = key[7] << 8 | key[8], index = key[11] << 8 | key[12];
+
+	return (revision / RUN + index / RUN) % PBFT_TREE_SPACE_PAGES;
+}
+
 u32 pbft_tree_page_of(enum pbft_paging paging, enum pbft_tree_space space, const void *key,
 		      u32 klen)
 {
@@ -158,6 +171,8 @@ u32 pbft_tree_page_of(enum pbft_paging paging, enum pbft_tree_space space, const
 	};
 	struct pbft_digest d;
 
+	if (space == PBFT_SPACE_KV && pbft_is_in_sequence(paging, key, klen))
+		return page_of_event(key);
 	pbft_hash(&d, iov, ARRAY_SIZE(iov));
 	return space * PBFT_TREE_SPACE_PAGES +
 	       (d.b[0] | (u32)d.b[1] << 8) % PBFT_TREE_SPACE_PAGES;

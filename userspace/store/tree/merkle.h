@@ -4,7 +4,7 @@
  *
  * The state has two parts, called spaces: the key-value pairs and the client sessions. Each space
  * is divided into hash buckets, called pages, which are the leaves of the tree. The SHA-256 of an
- * entry's space and key determines its page.
+ * entry's space and key determines its page, except for the events of the service mvcc.
  *
  * - level 0: the root, with one child for each of the 2 spaces
  * - level 1: 2 spaces, with 32 children each
@@ -130,6 +130,15 @@ enum pbft_paging {
 static inline enum pbft_paging pbft_paging_of(const char *service)
 {
 	return strcmp(service, "mvcc") ? PBFT_PAGING_HASHED : PBFT_PAGING_MVCC;
+}
+
+/* The key of such an event is 'E', its revision(8) and index(4), both big endian, and this byte. */
+#define PBFT_EVENT_MARK		4
+
+/* Is @key that of an event which shares its page with its neighbours in the history? */
+static inline bool pbft_is_in_sequence(enum pbft_paging paging, const u8 *key, u32 klen)
+{
+	return paging == PBFT_PAGING_MVCC && klen == 14 && key[0] == 'E' && key[13] == PBFT_EVENT_MARK;
 }
 
 /* Return the page, from 0 to PBFT_TREE_PAGES - 1, that the entry with @key belongs to. */

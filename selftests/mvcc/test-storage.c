@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Tests what the writes of the service mvcc cost the store. */
+#include "../unit/tap.h"
+#include "direct.h"
+#include "store/format.h"
+
+static void open_version(u32 version)
+{
+	direct_open(1ull << 32);
+	pbft_store_enable_version(direct.st, version);
+}
+
+/* Return how many pages of keys change through 640 puts of one key. */
+static u32 pages_changed(void)
+{
+	u32 count = 0;
+
+	pbft_store_begin(direct.st);
+	pbft_store_update_tree(direct.st);
+	for (u32 i = 0; i < 640; i++)
+		PUT("key", "value");
+	pbft_store_begin(direct.st);
+	for (u32 page = 0; page < PBFT_TREE_SPACE_PAGES; page++)
+		count += test_bit(page, direct.st->dirty);
+	return count;
+}
+
+static void pages(void)
+{
+	const u8 event[14] = { 'E', [7] = 1, [12] = 128, PBFT_EVENT_MARK };
+	const enum pbft_paging other = pbft_paging_of("kv");
+
+	open_version(3);
+	ok(pages_changed() > 400, "before cluster version 4, events are spread over the pages");
+	pbft_store_enable_version(direct.st, 4);
+	ok(pages_changed() <= 12 && !pbft_store_verify(direct.st),
+	   "from then on, 64 consecutive events share a page");
+	ok(!GET("key", .revision = 100) && direct_response->kvs->version == 99 &&
+	   !GET("key", .revision = 1000) && direct_response->kvs->version == 999,
+	   "versions from before and after the switch are found");
+	ok(pbft_tree_page_of(direct.st->paging, PBFT_SPACE_KV, event, sizeof(event)) == 6 &&
+	   pbft_tree_page_of(other, PBFT_SPACE_KV, event, sizeof(event)) != 6,
+	   "the same key of another service stays in its page");
+	direct_close();
+}
+
+/* Execute a put of a new key, and return how many records it has looked for. */
+static u64 lookups_of_put(const char *key)
+{
+	u8 data[64], result[8];
+	struct pbft_op op = {
+		.st = direct.st, .data = data, .result = { result, sizeof(result), 0 },
+		.len = pbft_kv_put(data, sizeof(data), key, strlen(key), "", 0),
+	};
+
+	return mvcc_execute(&pbft_service_mvcc, &op) ? U64_MAX : op.records;
+}
+
+static void lookups(void)
+{
+	struct pbft_op_savepoint start;
+
+	open_version(4);
+	PUT("a", "");
+	pbft_store_commit(direct.st);
+	PUT("b", "");
+	ok(lookups_of_put("c") == 1, "a put after a put looks only for its key");
+	pbft_store_op_begin(direct.st, &start);
+	lookups_of_put("d");
+	pbft_store_op_rollback(direct.st, &start);
+	pbft_store_op_end(direct.st, &start);
+	ok(!PUT("e", "") && direct_response->revision == 5, "the revision of an undone put is reused");
+	direct_close();
+}
+
+int main(void)
+{
+	pages();
+	lookups();
+	return done_testing();
+}
