@@ -100,6 +100,19 @@ int pbft_store_write_tree(struct pbft_store *st, u32 mid)
 	return pbft_store_put(st, st->tree_db, key, sizeof(key), buf, len);
 }
 
+/*
+ * In state format 2, only the tree has a digest of a small page's values. So bring it up to date
+ * when batches are committed between two checkpoints, or damage to those pages would go unnoticed.
+ */
+static int digest_batches(struct pbft_store *st)
+{
+	static const DECLARE_BITMAP(none, PBFT_TREE_PAGES);
+
+	if (!st->summed || st->head.seq == st->committed || !memcmp(st->dirty, none, sizeof(none)))
+		return 0;
+	return pbft_store_update_tree(st);
+}
+
 int pbft_store_commit(struct pbft_store *st)
 {
 	int err = pbft_store_join(st);
@@ -107,8 +120,8 @@ int pbft_store_commit(struct pbft_store *st)
 	if (err || pbft_store_idle(st))
 		return err;
 	err = pbft_tentative_suspend(st) ?: pbft_wcache_drain(st) ?: pbft_format_update(st) ?:
-	      pbft_store_write_head(st) ?: pbft_sums_save(st) ?: pbft_undo_flush(st) ?:
-	      pbft_key_log_save(st) ?: pbft_store_end_txn(st);
+	      digest_batches(st) ?: pbft_store_write_head(st) ?: pbft_sums_save(st) ?:
+	      pbft_undo_flush(st) ?: pbft_key_log_save(st) ?: pbft_store_end_txn(st);
 	if (err)
 		return err;
 	st->committed = st->head.seq;

@@ -140,9 +140,13 @@ static void test_same(struct pbft_store *src)
 	pbft_store_close(st);
 }
 
-/* The database is damaged and also lags behind its peers. A transfer must repair both. */
+/*
+ * The database lags behind its peers, and is damaged before its pages have digests. A transfer must
+ * repair both. Damage to a page with the right digest is left to the scrub.
+ */
 static void test_behind(struct pbft_store *src)
 {
+	struct pbft_store_results res = { 0 };
 	char name[16];
 	u32 i;
 
@@ -152,7 +156,8 @@ static void test_behind(struct pbft_store *src)
 
 		snprintf(name, sizeof(name), "d-behind%u", i);
 		st = test_store(name, 1);
-		test_fill(st, src->head.seq - 12, 16);
+		while (st->head.seq < src->head.seq - 12 && !test_apply(st, st->head.seq + 1, &res))
+			;
 		done = kinds[i].damage(st) && !pbft_store_commit(st);
 		network(src, st);
 		done = done && fetch(src, st, 60000 * MS);
@@ -160,6 +165,7 @@ static void test_behind(struct pbft_store *src)
 		   kinds[i].what, st->err);
 		pbft_store_close(st);
 	}
+	pbft_store_results_free(&res);
 }
 
 /*

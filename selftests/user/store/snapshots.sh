@@ -137,15 +137,17 @@ check "a cluster split evenly between two snapshots answers nothing" unanswered
 check "a replica of the split cluster logs that the snapshots differ" \
 	logs 0 'replica [23] was restored from a different snapshot'
 
-# State format 1 stores a digest of each value, so it also detects damage to one that was written
-# after the last checkpoint.
-stop_all
-rm -rf db.* keys damaged
-old_cluster Heartbeat=5min
-start_all --sync always
-kv 100 put key8 changed && caught_up
-stop_all
-sed -i 's/changed/chanGed/g' db.0/data.mdb
-check "format 1: a database with a damaged new value is not saved" \
-	refuses 'database is damaged' save ./db.0 fourth
+# ---- damage to a value that was written after the last checkpoint
+
+for format in 1 2; do
+	stop_all
+	rm -rf db.* keys damaged
+	old_cluster Heartbeat=5min StateFormat=$format
+	start_all --sync always
+	kv 100 put key8 changed && caught_up
+	stop_all
+	sed -i 's/changed/chanGed/g' db.0/data.mdb
+	check "format $format: a database with a damaged new value is not saved" \
+		refuses 'database is damaged' save ./db.0 fourth
+done
 done_testing
