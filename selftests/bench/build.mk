@@ -44,11 +44,11 @@ bench-machines:
 	B=$(B) $(bench)/machines.py $(ARGS)
 
 .PHONY: bench-targets
-## bench-targets: measure the manual's figures (15 minutes)
+## bench-targets: measure the manual's figures (30 minutes); PARTS names some of targets.py
 bench-targets:
-	scripts/deps.sh build bench peers
-	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench bench-fill)
-	B=$(B) $(bench)/targets.sh
+	scripts/deps.sh build bench peers etcd
+	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-etcd bench-fill)
+	B=$(B) $(if $(PARTS),$(bench)/targets.py $(PARTS),$(bench)/targets.sh)
 
 bench: $(if $(BENCH_QUICK),,bench-targets)
 

@@ -7,7 +7,6 @@ clients overwrite random keys. The clusters take turns, so that a disturbance af
 Ten million keys need 13 GB of memory.
 """
 import argparse
-import os
 import shutil
 import statistics
 import sys
@@ -15,7 +14,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-from local import BUILD, MEMORY, Failed, Replicas, Result, run
+from local import BUILD, MEMORY, Failed, Replicas, Result, cpu_seconds, run
 
 REPLICAS = 4
 CLIENTS = 64
@@ -31,12 +30,6 @@ class Sample(NamedTuple):
     cpu_us: float       # processor time of one put at one backup, in microseconds
     p99_ms: float
     per_second: float
-
-
-def cpu_seconds(pid: int) -> float:
-    """Return the processor time of all threads of a process, including those that have ended."""
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 class Cluster(Replicas):

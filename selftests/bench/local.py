@@ -43,6 +43,12 @@ def run(argv: Sequence[object], limit: float = LIMIT, **more: Any) -> str:
     return str(done.stdout)
 
 
+def cpu_seconds(pid: int) -> float:
+    """Return the processor time of a process, with that of its ended threads and children."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+
+
 def free_ports(count: int, kind: socket.SocketKind) -> list[int]:
     with ExitStack() as held:
         sockets = [held.enter_context(socket.socket(type=kind)) for _ in range(count)]
@@ -151,12 +157,13 @@ class Replicas(Servers):
 class Peer(Servers):
     """Another system, driven by a program such as ETCD; benchlib/peers.py has its interface."""
 
-    def __init__(self, stack: ExitStack, parent: Path, program: Path) -> None:
+    def __init__(self, stack: ExitStack, parent: Path, program: Path, retain: str = "0") -> None:
         super().__init__(stack, parent)
         self.program, self.name = program, run([program, "name"]).strip()
         ports = free_ports(8, socket.SOCK_STREAM)
-        self.env = {**os.environ, "PEER_DIR": str(self.dir), "PEER_NODES": " ".join(
-            f"127.0.0.1:{ports[i]}:{ports[i + 4]}" for i in range(4))}
+        self.env = {**os.environ, "PEER_DIR": str(self.dir), "PEER_RETAIN": retain,
+                    "PEER_NODES": " ".join(f"127.0.0.1:{ports[i]}:{ports[i + 4]}"
+                                           for i in range(4))}
         for i in range(4):
             self.spawn(f"log-{i}", program, "serve", i, env=self.env)
         self.wait_for("log-0", lambda: not subprocess.run(

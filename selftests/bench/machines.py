@@ -17,6 +17,7 @@ from benchlib import report, vm
 from local import BUILD, Failed
 
 CLIENT = 16     # the meter's number for the clients' machine
+INIT = "ReadOnly=yes StateFormat=2 BatchBytes=65536 InlineMax=16384"
 T = TypeVar("T")
 
 
@@ -97,7 +98,7 @@ def run(kernel: bool, options: str, replicas: int, *settings: str) -> list[str]:
     name = "j0" if kernel else "w0"
     boot: Any = vm.Guest.boot
     text: str = boot("machines", [f"N={replicas}", f"CLUSTERS={name}", f"ENCRYPTED={name}",
-                                  "SET=ReadOnly=yes StateFormat=2", "CLIENTS=100-163",
+                                  f"SET={INIT} CheckpointInterval=128", "CLIENTS=100-163",
                                   f"DAEMON_OPTIONS=--service mvcc {options}", *settings],
                      True, 1, vm.LIMIT)
     return text.splitlines()
@@ -124,7 +125,7 @@ def time_reads(kernel: bool, options: str) -> list[float]:
     """Return the median get in ms of the guest's time: without writers, and beside them."""
     # A short window needs only a small device, whose emulation would otherwise take minutes.
     lines = run(kernel, options, 4, "ROWS=", "SLOW_JOURNALS=1", "FLUSH_MS=4",
-                "SET=ReadOnly=yes StateFormat=2 Window=32 CheckpointInterval=16")
+                f"SET={INIT} Window=32 CheckpointInterval=16")
     return [json.loads(line.split(" ", 2)[2])["latency_ns"]["p50"] / 1e6
             for line in lines if line.startswith("BENCH reads ")]
 

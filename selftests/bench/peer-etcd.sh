@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # Runs etcd as the baseline of `make bench-peers`: three members, which tolerate one crash and no
 # Byzantine fault. The load comes from h2load, which sends gRPC requests for one key to the leader.
-# benchlib/peers.py describes this script's commands.
+# benchlib/peers.py describes this script's commands. PEER_RETAIN limits the age of the history.
 set -eu
 
 # url I client|member: print the URL at which etcd member I serves clients or the other members
@@ -17,6 +17,7 @@ serve()
 	[ "$1" -lt 3 ] || exit 0
 	exec etcd --name "m$1" --data-dir "$PEER_DIR/m$1" \
 		--heartbeat-interval 500 --election-timeout 5000 \
+		--auto-compaction-retention "${PEER_RETAIN:-0}" \
 		--listen-client-urls "$(url "$1" client)" --advertise-client-urls "$(url "$1" client)" \
 		--listen-peer-urls "$(url "$1" member)" \
 		--initial-advertise-peer-urls "$(url "$1" member)" \

@@ -3,26 +3,29 @@
 """Measure userspace replicas, and compare them with etcd: `make bench-targets`.
 
 usage: targets.py [throughput] [roles] [disk] [curve] [wan]
+                  [restart] [database] [processor] [kubernetes] [deletion] [idle]
 
 Prints Markdown. Systems that are compared take turns, and each figure is the median of ROUNDS
-rounds. WAN_SECONDS is the length of the run over the slow link.
+rounds. WAN_SECONDS is the length of the run over the slow link. storage.py has the parts of the
+second line.
 """
 import os
-import statistics
 import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
 
+import storage
 from local import BUILD, ETCD, HERE, MEMORY, Failed, Peer, Replicas, Result, run
+from rounds import RETAIN, ROUNDS, TIMES, row, table
 
 OUT = BUILD / "bench"
 PLAIN = ["ReadOnly=yes", "StateFormat=2"]
-INIT = [*PLAIN, "Encrypt=yes", "Mac=hmac(sha256)"]
-ROUNDS = int(os.environ.get("ROUNDS", "5"))
+SIZES = ["BatchBytes=65536", "InlineMax=16384", "CheckpointInterval=128"]
+INIT = [*PLAIN, *SIZES, "Encrypt=yes", "Mac=hmac(sha256)"]
+MVCC = ["--service", "mvcc", "--retain", RETAIN]
 WAN_SECONDS = int(os.environ.get("WAN_SECONDS", "300"))
-TIMES = 0.5, 1.5    # seconds of warm-up and of measurement
 ROUND_TRIP_MS, LOSS_PERCENT = 50, 1
 
 
@@ -30,21 +33,9 @@ def median_ms(result: Result) -> float:
     return float(result["latency_ns"]["p50"]) / 1e6
 
 
-def row(name: str, ours: list[float], theirs: list[float], digits: int) -> str:
-    ratios = sorted(a / b for a, b in zip(ours, theirs))
-    return (f"| {name} | {statistics.median(ours):.{digits}f} "
-            f"| {statistics.median(theirs):.{digits}f} | {statistics.median(ratios):.2f} "
-            f"| {ratios[0]:.2f} to {ratios[-1]:.2f} |")
-
-
-def table(ours: str, theirs: str) -> Iterator[str]:
-    yield f"| | {ours} | {theirs} | ratio | range of the rounds |"
-    yield "|---|---|---|---|---|"
-
-
 def start_as_init(stack: ExitStack, parent: Path) -> Replicas:
     cluster = Replicas(stack, parent, INIT)
-    return cluster.start(lambda i: [*cluster.store(i), "--service", "mvcc"])
+    return cluster.start(lambda i: [*cluster.store(i), *MVCC])
 
 
 def throughput() -> Iterator[str]:
@@ -65,7 +56,7 @@ def roles() -> Iterator[str]:
     with ExitStack() as stack:
         cluster = Replicas(stack, MEMORY, INIT)
         cluster.add_admin()
-        cluster.start(lambda i: [*cluster.store(i), "--service", "mvcc"])
+        cluster.start(lambda i: [*cluster.store(i), *MVCC])
         cluster.change(*(f"allow bench write {prefix}" for prefix in ("/a/", "/b/", "bench-")))
 
         def measure(work: str, role: str) -> float:
@@ -80,7 +71,7 @@ def roles() -> Iterator[str]:
 def disk() -> Iterator[str]:
     yield "## On a disk, beside etcd\n"
     with ExitStack() as stack:
-        ours, etcd = start_as_init(stack, OUT), Peer(stack, OUT, ETCD)
+        ours, etcd = start_as_init(stack, OUT), Peer(stack, OUT, ETCD, RETAIN)
         plain = Replicas(stack, OUT, PLAIN).start()
 
         def compare(name: str, cluster: Replicas, work: str, clients: int) -> str:
@@ -103,7 +94,7 @@ def curve() -> Iterator[str]:
     """
     lines: dict[str, list[Result]] = {}
     with ExitStack() as stack:
-        ours, etcd = start_as_init(stack, OUT), Peer(stack, OUT, ETCD)
+        ours, etcd = start_as_init(stack, OUT), Peer(stack, OUT, ETCD, RETAIN)
         for clients in 1, 4, 16, 64, 256:
             lines.setdefault("kpbft, separate clients", []).append(
                 ours.load("put", clients, *TIMES))
@@ -128,7 +119,7 @@ def wan() -> Iterator[str]:
         return
     run(["ip", "link", "set", "lo", "up"])
     with ExitStack() as stack:
-        cluster = Replicas(stack, MEMORY, PLAIN, host="10.8.0.2")
+        cluster = Replicas(stack, MEMORY, [*PLAIN, *SIZES], host="10.8.0.2")
         cluster.spawn("link", HERE / "wan_link.py", ROUND_TRIP_MS / 2, LOSS_PERCENT)
         cluster.wait_logged("link", "seed")
         cluster.start(lambda i: [*cluster.store(i), "--listen", f"10.8.0.1:{cluster.ports[i]}"])
@@ -140,7 +131,7 @@ def wan() -> Iterator[str]:
 
 
 def main() -> None:
-    parts = {part.__name__: part for part in (throughput, roles, disk, curve, wan)}
+    parts = {part.__name__: part for part in (throughput, roles, disk, curve, wan, *storage.PARTS)}
     if not set(sys.argv[1:]) <= set(parts):
         sys.exit(__doc__)
     OUT.mkdir(parents=True, exist_ok=True)

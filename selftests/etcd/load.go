@@ -2,14 +2,15 @@
 
 // The load generator of bench.sh, on etcd's Go client.
 //
-//	load ENDPOINT put|get|watch|large|update|idle COUNT SECONDS
+//	load ENDPOINT put|get|watch|large|update|idle|deletion COUNT SECONDS
 //
 // put and get use COUNT connections, each with one request outstanding. watch has COUNT watchers
 // of one key on 10 connections, and measures from the start of a put to each event. It prints
 // operations or events per second, and the median latency in ms. large is like watch, with values of
 // 1 MB and a connection for each watcher. update changes one key by transactions, while COUNT lists
 // of 10 MB run on the same connection. idle has COUNT watchers of keys that nobody writes, on up to
-// 100 connections.
+// 100 connections. deletion writes COUNT keys and deletes them with one request. It measures from
+// the start of that request to a watcher's last event.
 package main
 
 import (
@@ -130,6 +131,25 @@ func events(connections, count int, value string, duration time.Duration) (all [
 	return all
 }
 
+func deletion(clients []*clientv3.Client, count int) time.Duration {
+	for have := 0; have < count; {
+		var puts []clientv3.Op
+		for ; have < count && len(puts) < 128; have++ {
+			puts = append(puts, clientv3.OpPut(fmt.Sprintf("doomed/%07d", have), value[:100]))
+		}
+		must(clients[0].Txn(ctx).Then(puts...).Commit())
+	}
+	events := clients[1].Watch(ctx, "doomed/", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+	<-events
+	start := time.Now()
+	must(clients[0].Delete(ctx, "doomed/", clientv3.WithPrefix()))
+	for count > 0 {
+		response := <-events
+		count -= must(len(response.Events), response.Err())
+	}
+	return time.Since(start)
+}
+
 // With more than 100 watchers, their keys lie on both sides of those that put writes.
 func idle(count int) {
 	var clients []*clientv3.Client
@@ -156,6 +176,8 @@ func main() {
 		all = events(10, count, value, duration)
 	case "large":
 		all = events(count, count, strings.Repeat("v", 1000000), duration)
+	case "deletion":
+		all = append(all, deletion(connect(2), count))
 	case "update":
 		all = updates(connect(1)[0], count, duration)
 	default:
