@@ -28,7 +28,7 @@ DECODERS = r"kmod/(core/base/|core/core|shared/)|uapi/|userspace/include/|selfte
 ENVIRONMENT = """ACCEL CBMC CC CFLAGS CHANGED COVERAGE_SEEDS DEADLINE ETCD EVERY FIRST FLAVOUR FLIPS
     FUZZ FUZZ_COUNT HEARTBEAT KDIR KERNELS KFLAGS KVER LDFLAGS LINUX_SOURCE LOOPS OLD OPS OPT
     PBFT_BIN PBFT_OLD_BIN PLANT PROVE_SUITE RECORDS RELEASE ROUNDS SAMPLES SEED SEEDS SIM_START
-    SOURCE TEARDOWNS TESTS TRAIT UPDATE VM_CPU VM_QEMU WAIT_MAX""".split()
+    SOAK_MB SOURCE TEARDOWNS TESTS TRAIT UPDATE VM_CPU VM_QEMU WAIT_MAX""".split()
 
 
 class Cost(NamedTuple):
@@ -226,6 +226,9 @@ STEPS = [
          each(demo("demo-plaintext", "--no-compare --plaintext"))),
     Step("torture-kernel", ALL, "two seeds of make torture with kernel replicas",
          each(one("torture-kernel", make("torture-kernel START=1"), vm=True))),
+    Step("soak", ALL, "restarts and lost disks with 1 GB, and a small form with kernel replicas",
+         each(one("soak", make("soak"), vm=True),
+              one("soak-kernel", make("soak-kernel"), vm=True)), "all", "check etcd"),
     Step("upgrade", ALL, "four VMs upgrade from the first release",
          each(one("upgrade", make("check-upgrade"), vm=True))),
     Step("hibernate", ALL, "a machine hibernates under load",

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Paths, and the exception that fails a seed."""
+"""Paths, the files that a VM needs, and the exception that fails a seed."""
 import os
+import sys
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[3]
@@ -21,3 +22,17 @@ FIRST_MACHINE_HOST = 10
 
 class Failure(Exception):
     """The cluster has violated one of its guarantees."""
+
+
+def python_files() -> list[str]:
+    """List this interpreter and its loaded modules, to be copied into the VM, which has none."""
+    files = [f"{os.path.realpath(sys.executable)}:{os.path.realpath(sys.executable)}"]
+    for module in list(sys.modules.values()):
+        source, compiled = (getattr(module, name, None) for name in ("__file__", "__cached__"))
+        if not source or not os.path.isabs(source) or Path(source).is_relative_to(TOP):
+            continue
+        if compiled and os.path.exists(compiled):
+            files.append(f"{compiled}:{source}c")
+        else:
+            files.append(f"{source}:{source}")
+    return files

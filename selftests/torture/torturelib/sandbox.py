@@ -18,7 +18,7 @@ from typing import NamedTuple, Optional
 import pbft.client
 
 from . import plan
-from .common import BUILD, LIBRARY, TOP, Failure
+from .common import BUILD, LIBRARY, TOP, Failure, python_files
 from .run import Run
 
 UNSHARE = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child",
@@ -82,23 +82,9 @@ def in_namespaces(seed: int, options: list[str]) -> Result:
                            f"--inside={directory}", *options])
 
 
-def _python_files() -> list[str]:
-    """List this interpreter and its loaded modules, to be copied into the VM, which has none."""
-    files = [f"{os.path.realpath(sys.executable)}:{os.path.realpath(sys.executable)}"]
-    for module in list(sys.modules.values()):
-        source, compiled = (getattr(module, name, None) for name in ("__file__", "__cached__"))
-        if not source or not os.path.isabs(source) or Path(source).is_relative_to(TOP):
-            continue
-        if compiled and os.path.exists(compiled):
-            files.append(f"{compiled}:{source}c")
-        else:
-            files.append(f"{source}:{source}")
-    return files
-
-
 def in_vm(seed: int, options: list[str]) -> Result:
     package = Path(pbft.client.__file__).parent
-    files = [f"{LIBRARY}:/usr/lib/{LIBRARY.name}", *_python_files()]
+    files = [f"{LIBRARY}:/usr/lib/{LIBRARY.name}", *python_files()]
     return _result_of([
         "env", f"VM_BUILD={BUILD}", str(TOP / "scripts/vm/vm"), "run", "--mem=2560",
         "--timeout=3600", *(f"--file={file}" for file in files),

@@ -1,0 +1,17 @@
+# SPDX-License-Identifier: GPL-2.0
+
+soak-progs = $(addprefix $(B)/bin/,pbftctl pbftd pbft-etcd)
+SOAK_MB ?= 1000
+
+.PHONY: soak soak-kernel
+## soak: restarts and lost disks under Kubernetes' load, with SOAK_MB=1000 (10 minutes)
+soak:
+	scripts/deps.sh build etcd
+	$(MAKE) -s -j$(shell nproc) $(soak-progs)
+	B=$(B) selftests/soak/soak.py --size $(SOAK_MB) $(ARGS)
+
+## soak-kernel: a small form of make soak with kernel replicas, in a VM
+soak-kernel:
+	scripts/deps.sh build etcd vm
+	$(MAKE) -s -j$(shell nproc) $(soak-progs) modules
+	B=$(B) selftests/soak/soak.py --kernel --size 2 --rate 5 --absence 15 $(ARGS)

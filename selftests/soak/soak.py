@@ -1,0 +1,313 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""Run the cluster of pbftctl init with a large state and Kubernetes' load: `make soak`.
+
+The cluster goes through a rolling restart, a power cut, a wiped disk and a replacement, and then
+runs undisturbed for the last third of the time. Prints TAP. Documentation/internals/soak.rst
+describes the checks.
+"""
+import argparse
+import os
+import random
+import shutil
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+HERE = Path(__file__).resolve().parent
+sys.dont_write_bytecode = True
+sys.path += [str(HERE.parent / "bench"), str(HERE.parent / "torture")]
+
+from joined import Joined, go_program                   # noqa: E402
+from local import BUILD, Failed                         # noqa: E402
+from torturelib.common import python_files              # noqa: E402
+
+MB = 10**6
+RETAIN = 15             # seconds of history
+MEAN_VALUE = 2100       # bytes
+LEAST_GROWTH = 2 * MB   # smaller steps come from the allocators
+VOTES_WITHIN = 30       # the target for a replica that was stopped, in seconds
+PATIENCE = 900          # seconds after which a step counts as stuck
+SAMPLE_EVERY, PRINT_EVERY = 2, 30       # seconds
+# Emulated machines are slow, and their journals are in memory.
+SLOW = ["--set=Timeout=4s", "--set=Window=32", "--set=CheckpointInterval=16"]
+
+
+class Sample(NamedTuple):
+    at: float
+    memory: dict[str, int]      # bytes that no file backs, by process
+    files: dict[str, int]       # bytes of the database's file, by machine
+    state: dict[str, int]       # bytes of keys, values and history
+
+
+def anonymous_memory(pid: int) -> int:
+    return int(Path(f"/proc/{pid}/status").read_text().partition("RssAnon:")[2].split()[0]) * 1024
+
+
+class Soak:
+    def __init__(self, stack: ExitStack, options: argparse.Namespace) -> None:
+        self.options, self.began, self.tests, self.failures = options, time.monotonic(), 0, 0
+        self.cluster = Joined(stack, options.dir, SLOW if options.kernel else [],
+                              kernel=options.kernel)
+        self.cluster.retain = f"{RETAIN}s"
+        self.cluster.options = lambda i: ["--journal-size=32M"] * options.kernel
+        self.running = {0, 1, 2, 3}
+        self.samples: list[Sample] = []
+        self.printed = self.view_changes = 0
+        self.logs = ""          # of the daemons that have ended
+
+    # ---- observing
+
+    def now(self) -> float:
+        return time.monotonic() - self.began
+
+    def report(self, passed: bool, text: str) -> None:
+        self.tests, self.failures = self.tests + 1, self.failures + (not passed)
+        print(f"{'ok' if passed else 'not ok'} {self.tests} - {text}", flush=True)
+
+    def log(self, name: str) -> str:
+        return str((self.cluster.dir / name).read_text(errors="replace"))
+
+    def seconds(self) -> list[list[int]]:
+        """Return the writes, the longest wait and the state's size of each second of the load."""
+        return [list(map(int, line.split()[1:])) for line in self.log("load").split("\n")[:-1]
+                if line.startswith("second ")]
+
+    def statuses(self) -> dict[int, dict[str, Any]]:
+        """Ask the running replicas. One that is starting, or that stands by, does not answer."""
+        found = {}
+        for i in sorted(self.running):
+            with suppress(Failed):
+                found[i] = self.cluster.status(i)
+        return found
+
+    def view(self) -> int:
+        return int(max((status["view"] for status in self.statuses().values()), default=0))
+
+    def sample(self) -> None:
+        cluster, new = self.cluster, Sample(self.now(), {}, {}, {})
+        for i, status in self.statuses().items():
+            new.memory[f"m{i}"] = (anonymous_memory(cluster.pid(i)) +
+                                   status["memory"] * cluster.kernel)
+            new.files[f"m{i}"] = (cluster.db(i) / "data.mdb").stat().st_size
+        new.memory["gateway"] = anonymous_memory(cluster.processes["gateway"].pid)
+        new.state["cluster"] = (self.seconds() or [[0]])[-1][-1]
+        self.samples.append(new)
+        if new.at >= self.printed + PRINT_EVERY:
+            self.printed = int(new.at)
+            print(f"# {new.at:4.0f} s, in MB:", "; ".join(
+                f"{kind} " + ", ".join(f"{name} {size / MB:.0f}" for name, size in sizes.items())
+                for kind, sizes in zip(Sample._fields[1:], (new.memory, new.files, new.state))),
+                flush=True)
+
+    def wait(self, what: str, holds: Callable[[], bool], limit: float = PATIENCE) -> float:
+        """Wait for a condition while no process fails, and return how long that has taken."""
+        start = self.now()
+        while not holds():
+            for name in "load", "gateway", *(f"log-{i}" for i in self.running):
+                if self.cluster.processes[name].poll() is not None and not holds():
+                    raise Failed(f"{name} has ended: {self.log(name).splitlines()[-1:]}")
+            if self.now() > start + limit:
+                raise Failed(f"after {limit:.0f} s, it is still not true that {what}")
+            if not self.samples or self.now() > self.samples[-1].at + SAMPLE_EVERY:
+                self.sample()
+            time.sleep(0.25)
+        return self.now() - start
+
+    def pause(self, seconds: float) -> None:
+        end = self.now() + seconds
+        self.wait("the time has passed", lambda: self.now() >= end, seconds + PATIENCE)
+
+    def votes(self, i: int) -> bool:
+        """Does the replica vote, and has it executed what a peer had a moment ago?"""
+        try:
+            peer = self.cluster.status(min(self.running - {i}))
+            self.cluster.pbftctl("wait", self.cluster.name(i), "--active", "--voting", "--synced",
+                                 "--seq", peer["last_exec"], "--timeout", 1)
+        except Failed:
+            return False
+        return True
+
+    @contextmanager
+    def phase(self, name: str) -> Iterator[list[str]]:
+        """Report a part of the run, with the notes that it adds to the list."""
+        first, view, notes = len(self.seconds()), self.view(), list[str]()
+        yield notes
+        self.pause(3)
+        seconds = self.seconds()[first:] or [[0, 0]]
+        # A new epoch begins with view 0.
+        changes = max(self.view() - view, 0)
+        self.view_changes += changes
+        notes += [f"{sum(second[0] for second in seconds) / len(seconds):.0f} writes a second",
+                  f"longest wait {max(second[1] for second in seconds)} ms",
+                  f"{changes} view changes"]
+        self.report(True, f"{name}: {', '.join(notes)}")
+
+    # ---- disturbing
+
+    def stop(self, i: int, orderly: bool) -> None:
+        self.running.remove(i)
+        if orderly:
+            daemon = self.cluster.processes[f"log-{i}"]
+            if self.cluster.kernel:
+                self.cluster.pbftctl("down", self.cluster.name(i))
+            daemon.terminate()
+            self.wait(f"machine {i} has stopped", lambda: daemon.poll() is not None)
+            if daemon.returncode:
+                raise Failed(f"machine {i} has stopped with status {daemon.returncode}")
+        self.cluster.kill(i)
+        if self.cluster.kernel:
+            self.cluster.pbftctl("del", self.cluster.name(i))
+        self.logs += self.log(f"log-{i}")
+
+    def start(self, i: int) -> float:
+        """Start a machine, and return the seconds until it votes."""
+        self.cluster.start(i)
+        self.running.add(i)
+        return self.wait(f"machine {i} votes", lambda: self.votes(i))
+
+    def rolling_restart(self) -> None:
+        with self.phase(f"a replica is stopped for {self.options.absence} s") as notes:
+            self.stop(3, orderly=True)
+            self.pause(self.options.absence)
+            took = self.start(3)
+            notes.append(f"it votes again after {took:.1f} s "
+                         f"({'meets' if took <= VOTES_WITHIN else 'misses'} {VOTES_WITHIN})")
+        for i in 2, 1, 0:
+            with self.phase(f"machine {i} is restarted") as notes:
+                self.stop(i, orderly=True)
+                notes.append(f"it votes after {self.start(i):.1f} s")
+
+    def power_cut(self) -> None:
+        primary = self.cluster.status(0)["primary"]
+        with self.phase("the primary loses power") as notes:
+            self.stop(primary, orderly=False)
+            self.cluster.reboot(primary)
+            notes.append(f"it votes after {self.start(primary):.1f} s")
+
+    def backup(self) -> int:
+        return int(self.cluster.status(0)["primary"] + 2) % 4
+
+    def wiped_disk(self) -> None:
+        i = self.backup()
+        with self.phase("a disk is wiped") as notes:
+            self.stop(i, orderly=False)
+            shutil.rmtree(self.cluster.dir / f"m{i}")
+            self.cluster.join(i)
+            notes.append(f"the replica votes after {self.start(i):.1f} s")
+
+    def replacement(self) -> None:
+        i = self.backup()
+        with self.phase("a machine is lost and replaced") as notes:
+            self.stop(i, orderly=False)
+            shutil.rmtree(self.cluster.dir / f"m{i}")
+            self.cluster.pbftctl("invite", self.cluster.machine(4), "--replace", i)
+            self.cluster.join(4)
+            notes.append(f"the new one votes after {self.start(4):.1f} s")
+
+    # ---- judging
+
+    def check_growth(self, since: float) -> None:
+        """Compare the peaks of the two halves of the undisturbed time. A leak of the values that
+        are written, or history that is not purged, would add four times what is allowed.
+        """
+        middle = (since + self.now()) / 2
+        halves = [[s for s in self.samples if since <= s.at and (s.at > middle) == late]
+                  for late in (False, True)]
+        allowed = max(self.options.rate * MEAN_VALUE * (middle - since) / 4, LEAST_GROWTH)
+        for kind in Sample._fields[1:]:
+            growth = {}
+            for name in {name: 0 for s in halves[1] for name in getattr(s, kind)}:
+                early, late = (max(getattr(s, kind).get(name, 0) for s in half) for half in halves)
+                growth[name] = late - early
+            self.report(max(growth.values()) <= allowed,
+                        f"no growth of {kind} in the last third, beyond {allowed / MB:.1f} MB: " +
+                        ", ".join(f"{name} {size / MB:+.1f}" for name, size in growth.items()))
+
+    def run(self) -> None:
+        cluster, options = self.cluster, self.options
+        cluster.start_all()
+        cluster.start_gateway()
+        cluster.spawn("load", options.client, cluster.endpoint, options.size * MB, options.rate,
+                      options.seed)
+        took = self.wait("the store is filled", lambda: bool(self.seconds()),
+                         PATIENCE + options.size)
+        self.view_changes = self.view()
+        self.report(True, f"the store is filled with {options.size} MB in {took:.0f} s, with "
+                          f"{self.view_changes} view changes")
+        for i in range(4):
+            self.wait(f"machine {i} votes", lambda: self.votes(i))
+        loaded = self.now()
+        for disturb in self.rolling_restart, self.power_cut, self.wiped_disk, self.replacement:
+            disturb()
+        # Let the history and the leases reach their steady sizes again.
+        self.pause(RETAIN)
+        since = self.now()
+        with self.phase("the last third is undisturbed"):
+            self.pause(max((since - loaded) / 2, 4 * RETAIN))
+        self.check_growth(since)
+        self.report(all(map(self.votes, self.running)), "all four replicas still vote")
+        cluster.processes["load"].terminate()
+        self.wait("the history is checked", lambda: "checked" in self.log("load"))
+        self.report(True, f"the history is right: {self.log('load').splitlines()[-1]}")
+        self.logs += "".join(self.log(f"log-{i}") for i in self.running)
+        self.report("damage" not in self.logs, "no replica has found damage in its database")
+        print(f"# longest wait {max(second[1] for second in self.seconds())} ms, "
+              f"{self.view_changes} view changes, {self.now():.0f} s in all")
+
+    def print_logs(self) -> None:
+        for name in self.cluster.processes:
+            print(*(f"# {name}: {line}" for line in self.log(name).splitlines()[-15:]), sep="\n")
+        print(*(f"# earlier: {line}" for line in self.logs.splitlines() if "damage" in line),
+              sep="\n")
+
+
+def enter_vm(client: Path, seed: int) -> None:
+    """Run this program again in a VM that has the module."""
+    top = HERE.parents[1]
+    sources = [*HERE.glob("*.py"), *top.glob("selftests/bench/*.py"),
+               *top.glob("selftests/torture/torturelib/*.py")]
+    files = [*python_files(), f"{client}:/usr/bin/apiserver",
+             *(f"{path}:/{path.relative_to(top)}" for path in sources)]
+    sys.stdout.flush()
+    os.execvp("env", [
+        "env", f"VM_BUILD={BUILD}", str(top / "scripts/vm/vm"), "run", "--mem=1536",
+        "--timeout=3600", *(f"--file={file}" for file in files), "--",
+        "sh", "-ec", 'load-pbft; B=/usr exec "$@"', "sh", os.path.realpath(sys.executable), "-BS",
+        "-Xutf8", "/selftests/soak/soak.py", *sys.argv[1:], f"--seed={seed}", "--dir=/tmp",
+        "--client=/usr/bin/apiserver"])
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--size", type=int, default=1000, metavar="MB", help="of all values")
+    parser.add_argument("--rate", type=int, default=300, help="writes a second")
+    parser.add_argument("--absence", type=int, default=60, metavar="SECONDS",
+                        help="for which one replica stays stopped")
+    parser.add_argument("--seed", type=int, default=random.getrandbits(31))
+    parser.add_argument("--dir", type=Path, default=BUILD, help="where the cluster's files go")
+    parser.add_argument("--kernel", action="store_true", help="use kernel replicas, in a VM")
+    parser.add_argument("--client", type=Path, help=argparse.SUPPRESS)
+    options = parser.parse_args()
+    if not options.client:
+        options.client = go_program(HERE / "apiserver.go")
+        if options.kernel:
+            enter_vm(options.client, options.seed)
+    print(f"# seed {options.seed}", flush=True)
+    with ExitStack() as stack:
+        soak = Soak(stack, options)
+        try:
+            soak.run()
+        except Failed as failure:
+            soak.report(False, str(failure).replace("\n", "\n# "))
+        if soak.failures:
+            soak.print_logs()
+    print(f"1..{soak.tests}")
+    return int(soak.failures > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
