@@ -62,12 +62,14 @@ stop 4
 
 votes 3 && ctl rotate-key m3 250
 finds 0 generations || bail "replica 0 does not see the new generation"
-# The replica would learn its generation from f + 1 peers, so all but one must forget it too.
+# The replica would learn its generation from f + 1 peers, so all but one are stopped. A restart
+# would not make them forget it for sure, because replica 0 may relay an earlier message to them.
 stop 3 1 2
 rm "$(db 3)/data.mdb"
-for m in 1 2 3; do run $m; done
+run 3
 check "doctor reports an old generation" finds 0 generation 'Replica 3 .*rotate-key NAME 250 there'
 check "the advised rotation is accepted" within 120 ctl rotate-key m3 250
+for m in 1 2; do run $m; done
 check "it cures that" cured 0 generation
 votes 1 2 3
 check "doctor warns of the last generations" finds 0 generations 'pbftctl change rekey'
