@@ -237,8 +237,11 @@ def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     victim.start()
 
 
-def lying_peer(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
-    """Stop a voter until it must fetch a state, and let another one lie to it about the changes."""
+def lying_peer(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> bool:
+    """Stop a voter until it must fetch a state, and let another one lie to it about the changes.
+
+    Return False if the liar was never asked.
+    """
     voters = monitor.members().voters
     liar = rng.choice([m for m in voters if m.byzantine] or voters)
     victim = rng.choice([m for m in voters if m is not liar])
@@ -258,6 +261,7 @@ def lying_peer(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> 
     lies = liar.log.read_text(errors="replace").count("lying about the changes")
     monitor.log(f"{victim} has caught up beside {lies} lies")
     liar.set_forger("")
+    return lies > 0
 
 
 def cut_off(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:

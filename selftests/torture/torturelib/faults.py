@@ -220,8 +220,9 @@ def run(episode: Episode, monitor: Monitor) -> set[str]:
         if "replace-after" in cluster.plan:
             actions.await_replacement(monitor, faults.unreachable, faults.impaired)
         if episode.action:
-            getattr(actions, episode.action.replace("-", "_"))(monitor, rng, faults.impaired)
-            faults.exercised.add(episode.action)
+            action = getattr(actions, episode.action.replace("-", "_"))
+            if action(monitor, rng, faults.impaired) is not False:
+                faults.exercised.add(episode.action)
         monitor.progress(6)
     else:
         monitor.sleep(rng.uniform(0.1, 1.5))
