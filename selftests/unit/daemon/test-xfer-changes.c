@@ -112,6 +112,9 @@ static void test_peers(void)
 		memcpy(peer_fault + 1, cases[i].fault, sizeof(cases[i].fault));
 		ok(arrives_by_changes(), "changes arrive beside %s", cases[i].what);
 	}
+	ok(pbft_xfer_stats(peers[1].x)->served_none <= stats()->pages_patched &&
+	   pbft_xfer_stats(peers[3].x)->served_none <= stats()->pages_patched,
+	   "an earlier release is asked once for each page at most");
 	move_on();
 	network(src, st);
 	peer_fault[1] = NO_CHANGES;
@@ -151,6 +154,7 @@ static void test_damage(void)
 	pbft_store_begin(st);
 	pbft_scrub_put(st, st->kv, "large-9000", 10, wrong, sizeof(wrong));
 	pbft_store_commit(st);
+	memset(st->sound, 0, sizeof(st->sound));	/* as after a restart */
 	test_fill_large(src, 0, 1, SIZE, 200);
 	checkpoint(src);
 	network(src, st);
