@@ -17,7 +17,7 @@
 /* The longest encoding of a page's changes. It bounds the time that a peer's request takes. */
 #define PBFT_CHANGES_MAX	(1u << 20)
 
-/* ---- the key log (replace/key_log.c) ------------------------------------------------ */
+/* ---- the key log (key_log.c) ------------------------------------------------ */
 
 /* Note that the open transaction writes @key in @page. Return 0 or -ENOMEM. */
 int pbft_key_log_add(struct pbft_store *st, u32 page, const MDB_val *key);
@@ -58,12 +58,26 @@ enum pbft_patch_base {
 	PBFT_PATCH_STAGED,
 };
 
+struct pbft_patch {
+	enum pbft_patch_base base;
+	struct pbft_tree_node from, to;	/* the page without and with the patch */
+	u64 seq;			/* @to is the page after this batch */
+	struct pbft_summed sum;		/* of @to */
+	u64 off, len;			/* where the changes are in the file */
+};
+
+struct pbft_patches {
+	int fd;				/* -1 until it is needed */
+	u64 end;
+	struct pbft_patch page[PBFT_TREE_SPACE_PAGES];
+};
+
 enum pbft_patch_base pbft_patch_base(const struct pbft_store *st, u32 page,
 				     const struct pbft_tree_node *want);
 
 struct pbft_install;
 /* Write the patch of @page to the open transaction. Return 0, or -errno with st->err. */
 int pbft_patch_install(struct pbft_install *in, u32 page);
-void pbft_patches_free(struct pbft_store *st);
+void pbft_patches_free(struct pbft_store *st);	/* stage.c */
 
 #endif /* PBFT_STORE_CHANGES_H */

@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 #include <malloc.h>
+#include <unistd.h>
 #include "changes.h"
 #include "install.h"
 
@@ -22,6 +23,14 @@ static void free_staged_page(struct pbft_store *st, u32 page)
 	st->held_bytes -= st->stage_node[page].size + st->stage_node[page].index;
 	free(st->held[page]);
 	st->held[page] = NULL;
+}
+
+void pbft_patches_free(struct pbft_store *st)
+{
+	if (st->patches && st->patches->fd >= 0)
+		close(st->patches->fd);
+	free(st->patches);
+	st->patches = NULL;
 }
 
 void pbft_store_reset_staged(struct pbft_store *st)

@@ -14,20 +14,6 @@
 #include "store/page_reader.h"
 #include "store/sums.h"
 
-struct patch {
-	enum pbft_patch_base base;
-	struct pbft_tree_node from, to;	/* the page without and with the patch */
-	u64 seq;			/* @to is the page after this batch */
-	struct pbft_summed sum;		/* of @to */
-	u64 off, len;			/* where the changes are in the file */
-};
-
-struct pbft_patches {
-	int fd;				/* -1 until it is needed */
-	u64 end;
-	struct patch page[PBFT_TREE_SPACE_PAGES];
-};
-
 static int prepare(struct pbft_store *st)
 {
 	if (st->patches)
@@ -39,14 +25,6 @@ static int prepare(struct pbft_store *st)
 	return 0;
 }
 
-void pbft_patches_free(struct pbft_store *st)
-{
-	if (st->patches && st->patches->fd >= 0)
-		close(st->patches->fd);
-	free(st->patches);
-	st->patches = NULL;
-}
-
 static bool is_usable(const struct pbft_store *st, u32 page)
 {
 	return st->summed && page < PBFT_TREE_SPACE_PAGES && !test_bit(page, st->dirty) &&
@@ -54,9 +32,9 @@ static bool is_usable(const struct pbft_store *st, u32 page)
 }
 
 /* Return the patch of @page, unless what it applies to has changed or is lost. */
-static const struct patch *patch_of(const struct pbft_store *st, u32 page)
+static const struct pbft_patch *patch_of(const struct pbft_store *st, u32 page)
 {
-	const struct patch *p;
+	const struct pbft_patch *p;
 
 	if (!st->patches || page >= PBFT_TREE_SPACE_PAGES)
 		return NULL;
@@ -73,7 +51,7 @@ int pbft_patch_staged(struct pbft_store *st, u32 page, u64 seq, const struct pbf
 	const int err = prepare(st);
 
 	if (!err)
-		st->patches->page[page] = (struct patch){
+		st->patches->page[page] = (struct pbft_patch){
 			.base = PBFT_PATCH_STAGED, .from = *node, .to = *node, .seq = seq, .sum = *sum,
 		};
 	return err;
@@ -81,7 +59,7 @@ int pbft_patch_staged(struct pbft_store *st, u32 page, u64 seq, const struct pbf
 
 u64 pbft_patch_since(const struct pbft_store *st, u32 page)
 {
-	const struct patch *p = patch_of(st, page);
+	const struct pbft_patch *p = patch_of(st, page);
 
 	return p ? p->seq : is_usable(st, page) && st->tree.page[page].size ? st->head.seq : 0;
 }
@@ -89,7 +67,7 @@ u64 pbft_patch_since(const struct pbft_store *st, u32 page)
 enum pbft_patch_base pbft_patch_base(const struct pbft_store *st, u32 page,
 				     const struct pbft_tree_node *want)
 {
-	const struct patch *p = patch_of(st, page);
+	const struct pbft_patch *p = patch_of(st, page);
 
 	return p && pbft_tree_node_eq(&p->to, want) ? p->base : PBFT_PATCH_NONE;
 }
@@ -102,7 +80,7 @@ static int file_error(struct pbft_store *st, int rc)
 				st->opts.dir, strerror(rc));
 }
 
-static int load(struct pbft_store *st, const struct patch *p, struct buf *out)
+static int load(struct pbft_store *st, const struct pbft_patch *p, struct buf *out)
 {
 	ssize_t n;
 
@@ -112,7 +90,7 @@ static int load(struct pbft_store *st, const struct patch *p, struct buf *out)
 	return (u64)n == p->len ? 0 : file_error(st, n < 0 ? errno : EIO);
 }
 
-static int save(struct pbft_store *st, struct patch *p, const struct buf *changes)
+static int save(struct pbft_store *st, struct pbft_patch *p, const struct buf *changes)
 {
 	struct pbft_patches *all = st->patches;
 	ssize_t n;
@@ -171,7 +149,7 @@ static int begin(struct changes *c, const u8 *data, size_t len)
 struct update {
 	struct pbft_store *st;
 	u32 page;
-	struct patch patch;		/* a copy, whose sum follows the changes */
+	struct pbft_patch patch;		/* a copy, whose sum follows the changes */
 	struct changes earlier;		/* what the patch had so far */
 	struct pbft_page_reader staged;	/* if that is the base; at.key is NULL at its end */
 	struct buf merged;
@@ -257,7 +235,7 @@ static int merge(struct update *u, const u8 *data, u32 len)
 
 static int open_base(struct update *u)
 {
-	const struct patch *p = patch_of(u->st, u->page);
+	const struct pbft_patch *p = patch_of(u->st, u->page);
 	struct pbft_store *st = u->st;
 	const u8 *data = NULL;
 	int err;

@@ -8,7 +8,7 @@
  * of our commits may have another one.
  */
 #include <errno.h>
-#include "store/changes.h"
+#include "changes.h"
 
 /*
  * The log takes a sixteenth of the state's size, within these bounds. A larger state takes longer to
