@@ -12,6 +12,7 @@ __typeof__(pbft_key_log_changes) __real_pbft_key_log_changes, __wrap_pbft_key_lo
 int __wrap_pbft_key_log_changes(struct pbft_store *st, const struct pbft_snapshot *s, u32 page,
 				u64 since, struct buf *out)
 {
+	const MDB_val stray = { 2, "\xff\xff" };
 	const size_t head = out->len;
 	const int err = __real_pbft_key_log_changes(st, s, page, since, out);
 
@@ -30,7 +31,7 @@ int __wrap_pbft_key_log_changes(struct pbft_store *st, const struct pbft_snapsho
 	case 3:		/* every change twice */
 		return __real_pbft_key_log_changes(st, s, page, since, out);
 	case 4:		/* the right changes, and the deletion of a key from another page */
-		return pbft_changes_add(st, out, PBFT_TABLE_KV, &(MDB_val){ 2, "\xff\xff" }, NULL);
+		return pbft_changes_add(st, out, PBFT_TABLE_KV, &stray, NULL);
 	default:	/* the changes of another page */
 		out->len = head;
 		return __real_pbft_key_log_changes(st, s, page ^ 1, since, out);

@@ -37,6 +37,7 @@ shows_progress()
 }
 progress_or_end() { has_finding 0 behind 'it has [0-9]* percent' || installed; }
 
+# shellcheck disable=SC2119 # no options
 join_all
 seq $((STATE / 1000)) | sed "s/.*/key-&\t$(head -c 1000 /dev/zero | tr '\0' .)/" >records
 app load records >/dev/null || bail "the store cannot be filled"

@@ -157,8 +157,9 @@ struct update {
 
 static int keep(struct update *u, const struct pbft_page_entry *e)
 {
-	return pbft_changes_add(u->st, &u->merged, PBFT_TABLE_KV, &(MDB_val){ e->klen, (void *)e->key },
-				e->value ? &(MDB_val){ e->vlen, (void *)e->value } : NULL);
+	const MDB_val key = { e->klen, (void *)e->key }, value = { e->vlen, (void *)e->value };
+
+	return pbft_changes_add(u->st, &u->merged, PBFT_TABLE_KV, &key, e->value ? &value : NULL);
 }
 
 /* Skip the staged entries before @key, without the cost of validating them again. */
