@@ -194,6 +194,5 @@ bool __wrap_pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *re
 
 u64 __wrap_pbft_ticker_send(struct pbft_ticker *t, u64 now)
 {
-	__real_pbft_ticker_send(t, now);
-	return U64_MAX;
+	return __real_pbft_ticker_send(t, now) | PBFT_TICK_TIME_MAX;
 }

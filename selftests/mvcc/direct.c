@@ -95,11 +95,19 @@ struct mvcc_reader direct_execute(u32 id, const void *op, u32 len)
 
 u64 direct_tick(u32 voter, u64 time)
 {
-	const struct pbft_voter_op op = { .magic = PBFT_TICK_MAGIC, .value = cpu_to_le64(time) };
+	const u64 farthest = direct.clock.phase << PBFT_TICK_TIME_BITS | PBFT_TICK_TIME_MAX;
+	const struct pbft_voter_op op = {
+		.magic = PBFT_TICK_MAGIC, .value = cpu_to_le64(time == U64_MAX ? farthest : time),
+	};
 	struct mvcc_reader r = direct_execute(pbft_limit_id(direct.st->opts.epoch, voter), &op,
 					      sizeof(op));
 
-	return mvcc_get(&r, 8);
+	direct.ticks++;
+	direct.clock.time = mvcc_get(&r, 8);
+	direct.clock.phase = mvcc_get(&r, 8);
+	direct.clock.since = mvcc_get(&r, 8);
+	direct.clock.deadline = mvcc_get(&r, 8);
+	return direct.clock.time;
 }
 
 static void tick(void)
@@ -108,12 +116,11 @@ static void tick(void)
 		return;
 	tick_at = fake_now + PBFT_TICK_PERIOD;
 	for (u32 i = 0; direct.ticking && i < VOTERS; i++) {
-		u64 time;
-
-		if (!pbft_ticker_wanted(&ticker[i], fake_now, mvcc_needs_ticks(direct.st) > 0))
+		if (direct.silent & 1u << i ||
+		    !pbft_ticker_wanted(&ticker[i], fake_now, mvcc_needs_ticks(direct.st)))
 			continue;
-		time = pbft_ticker_send(&ticker[i], fake_now);
-		pbft_ticker_answered(&ticker[i], fake_now, direct_tick(i, time));
+		direct_tick(i, pbft_ticker_send(&ticker[i], fake_now));
+		pbft_ticker_answered(&ticker[i], fake_now, &direct.clock);
 	}
 }
 

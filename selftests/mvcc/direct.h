@@ -21,6 +21,7 @@ struct direct {
 	struct pbft_mvcc *m;
 	u64 agreed;		/* timestamp that the next batch will get */
 	bool ticking;		/* the simulated voters advance the lease clock */
+	u32 silent;		/* a bitmap of those that do not */
 	bool order_reads;	/* order reads like writes, as if the setting ReadOnly were off */
 	bool reads_fail;	/* the replicas do not agree on any unordered read */
 	u64 ordered, reads;	/* the client's ordered operations and unordered reads so far */
@@ -28,6 +29,8 @@ struct direct {
 	/* Background load: direct_execute() puts this operation into its batch first. */
 	struct pbft_slice load;
 	u32 load_count;		/* copies of @load in each batch; less than PBFT_CLIENT_WINDOW */
+	u64 ticks;		/* how many have executed */
+	struct pbft_lease_clock clock;
 	u32 largest_batch;	/* most units of work in any batch so far */
 };
 
@@ -41,7 +44,10 @@ void direct_run(u64 ns);
 
 /* Execute one batch of one operation of @client. The result is valid until the next batch. */
 struct mvcc_reader direct_execute(u32 client, const void *op, u32 len);
-/* Let voter @voter vote to advance the lease clock to @time. Return the clock afterwards. */
+/*
+ * Let voter @voter vote to advance the lease clock to @time, or with U64_MAX as far as it can. Return
+ * the clock afterwards, and leave the whole result in direct.clock.
+ */
 u64 direct_tick(u32 voter, u64 time);
 /* Act as if the store had been restored from a snapshot. */
 void direct_restore(void);

@@ -163,6 +163,7 @@ struct voter {
 	struct pbft_ticker ticker;
 	enum { IDLE, SENT, EXECUTED } state;
 	u64 time, at;
+	struct pbft_lease_clock result;
 };
 
 static u64 random_delay(u32 style)
@@ -175,12 +176,16 @@ static void step_voter(struct voter *v, u32 id, u32 style)
 {
 	if (fake_now < v->at)
 		return;
-	if (v->state == IDLE)
+	if (v->state == IDLE) {
+		if (!pbft_ticker_wanted(&v->ticker, fake_now, mvcc_needs_ticks(direct.st)))
+			return;
 		v->time = pbft_ticker_send(&v->ticker, fake_now);
-	else if (v->state == SENT)
-		v->time = direct_tick(id, v->time);
-	else
-		pbft_ticker_answered(&v->ticker, fake_now, v->time);
+	} else if (v->state == SENT) {
+		direct_tick(id, v->time);
+		v->result = direct.clock;
+	} else {
+		pbft_ticker_answered(&v->ticker, fake_now, &v->result);
+	}
 	v->state = (v->state + 1) % 3;
 	v->at = fake_now +
 		(v->state == IDLE ? random_below(PBFT_TICK_PERIOD) : random_delay(style));
@@ -243,12 +248,156 @@ static void never_early(void)
 	direct_close();
 }
 
+/* ---- a clock that sleeps ------------------------------------------------------------------- */
+
+static void open_with_long_lease(void)
+{
+	direct_open(1u << 30);
+	pbft_store_enable_version(direct.st, 4);
+	CALL(PBFT_MVCC_GRANT, .lease = 9, .ttl = 3600);
+}
+
+/* Let @ns pass, in the agreed time too. */
+static void idle(u64 ns)
+{
+	direct_run(ns);
+	direct.agreed += ns;
+}
+
+static bool is_on_time(u64 lived, u64 ttl)
+{
+	return lived >= ttl * SEC - MS && lived < ttl * SEC + 1200 * MS;
+}
+
+static void sleeping(void)
+{
+	const u64 start = SEC;
+
+	open_with_long_lease();
+	idle(2 * SEC);
+	direct.ticks = 0;
+	idle(200 * SEC);
+	ok(!direct.ticks, "a lease that is due in an hour needs no ticks");
+	ok(exists(9) && labs(direct_response->ttl - 3398) <= 1 && !direct.ticks,
+	   "its remaining TTL falls all the same");
+	CALL(PBFT_MVCC_GRANT, .lease = 1, .ttl = 5);
+	ok(exists(1) && direct_response->ttl == 5 && is_on_time(lifetime(1, 60 * SEC), 5),
+	   "a lease that is granted in a sleep expires on time");
+	CALL(PBFT_MVCC_GRANT, .lease = 1, .ttl = 100);
+	idle(60 * SEC);
+	direct.silent = 1;
+	CALL(PBFT_MVCC_RENEW, .lease = 1);
+	idle(98 * SEC);
+	ok(is_on_time(98 * SEC + lifetime(1, 60 * SEC), 100),
+	   "so does one that is renewed in a sleep, while a voter is down");
+	direct.silent = 0;
+	idle(20 * SEC);
+	PUT("a", "");
+	PUT("a", "");
+	CALL(PBFT_MVCC_COMPACT, .revision = 3);
+	idle(9 * SEC);
+	ok(direct_records(MVCC_EVENT) == 2 && mvcc_needs_ticks(direct.st) == 1,
+	   "a compaction in a sleep has its whole grace period");
+	idle(3 * SEC);
+	direct.ticks = 0;
+	idle(start + 3580 * SEC - fake_now);
+	ok(direct.ticks < 3000 * 16 / 100, "an idle hour takes %llu ticks",
+	   (unsigned long long)direct.ticks);
+	lifetime(9, 60 * SEC);
+	ok(is_on_time(fake_now - start, 3600), "the long lease expires on time after all that");
+	direct_close();
+}
+
+static void outage_in_a_sleep(void)
+{
+	struct pbft_ticker t = { 0 };
+	u64 now = SEC;
+
+	pbft_ticker_begin(&t, now, DIRECT_TIMEOUT, false);
+	pbft_ticker_answered(&t, now, &(struct pbft_lease_clock){ 1000, 1, 1000, 61000 });
+	while (!pbft_ticker_wanted(&t, now, PBFT_TICKS_ASLEEP))
+		now += PBFT_TICK_PERIOD;
+	pbft_ticker_send(&t, now);
+	while (now < 500 * SEC)
+		pbft_ticker_wanted(&t, now += PBFT_TICK_PERIOD, PBFT_TICKS_ASLEEP);
+	ok((pbft_ticker_send(&t, now) & PBFT_TICK_TIME_MAX) <= 61000 - 8000,
+	   "an outage that begins in a sleep leaves a holder the time to resend its renewal");
+
+	t = (struct pbft_ticker){ .phase = 1, .alarm = U64_MAX };
+	pbft_ticker_begin(&t, now, DIRECT_TIMEOUT, true);
+	pbft_ticker_answered(&t, now, &(struct pbft_lease_clock){ 1000, 1, 1000, 3600000 });
+	ok(pbft_ticker_wanted(&t, now, PBFT_TICKS_ASLEEP), "a restarted voter wakes the clock");
+}
+
+/* The estimate of voter 0 is a minute ahead of the others, and voter 3 is Byzantine. */
+static void estimates_differ(void)
+{
+	const u64 sleep = 1ull << PBFT_TICK_TIME_BITS;
+	struct pbft_ticker t = { .phase = 1, .estimate = 62 * SEC };
+	u64 clock;
+
+	open_with_long_lease();
+	idle(2 * SEC);
+	direct.ticking = false;
+	direct_tick(3, sleep + 1);
+	direct_tick(1, sleep + 2000);
+	ok(direct.clock.phase == 1, "a Byzantine voter and a correct one do not wake the clock");
+	clock = direct_tick(0, sleep + 62000);
+	ok(direct.clock.phase == 2 && clock == 2000, "a quorum does");
+	direct_tick(0, sleep + 62000);
+	ok(direct_tick(3, U64_MAX) == clock, "an estimate from the sleep then no longer counts");
+	pbft_ticker_begin(&t, fake_now, DIRECT_TIMEOUT, false);
+	pbft_ticker_answered(&t, fake_now, &direct.clock);
+	ok(pbft_ticker_send(&t, fake_now) == 2 * sleep + clock + PBFT_TICK_LEAD,
+	   "its voter falls back to the lead");
+	direct_close();
+}
+
+/* Like never_early(), but each grant finds the clock asleep, or about to sleep or wake. */
+static void never_early_in_sleeps(void)
+{
+	struct voter voter[3] = { 0 };
+	u64 renewed = 0, least = U64_MAX;
+
+	open_with_long_lease();
+	CALL(PBFT_MVCC_GRANT, .lease = 8, .ttl = 1000000);
+	CALL(PBFT_MVCC_REVOKE, .lease = 9);
+	direct.ticking = false;
+	for (u32 i = 0; i < ARRAY_SIZE(voter); i++)
+		pbft_ticker_begin(&voter[i].ticker, fake_now, DIRECT_TIMEOUT, false);
+	for (u32 expired = 0; expired < 60;) {
+		fake_now += random_below(100 * MS);
+		if (!random_below(100) && lease_op(renewed ? PBFT_MVCC_RENEW : PBFT_MVCC_GRANT))
+			renewed = fake_now;
+		for (u32 i = 0; i < ARRAY_SIZE(voter); i++)
+			step_voter(&voter[i], i, (expired + i * (expired / 20)) % 3);
+		if (!random_below(renewed ? 3 : 100))
+			direct_tick(3, U64_MAX);
+		if (renewed && direct_records(MVCC_LEASE) == 1) {
+			least = min(least, fake_now - renewed);
+			renewed = 0;
+			expired++;
+		}
+	}
+	ok(least >= 2 * SEC && direct.clock.phase > 20,
+	   "no lease expires early in %llu phases: the shortest life is %llu ms",
+	   (unsigned long long)direct.clock.phase, (unsigned long long)(least / MS));
+	direct_close();
+}
+
+/* ---- a voter's estimate -------------------------------------------------------------------- */
+
+static void answer(struct pbft_ticker *t, u64 now, u64 clock)
+{
+	pbft_ticker_answered(t, now, &(struct pbft_lease_clock){ .time = clock });
+}
+
 /* Tick until the time @end, while the lease clock stays at @clock. Return the last estimate. */
 static u64 tick_until(struct pbft_ticker *t, u64 end, u64 clock)
 {
 	for (u64 now = t->at + PBFT_TICK_PERIOD; now < end; now += PBFT_TICK_PERIOD) {
 		pbft_ticker_send(t, now);
-		pbft_ticker_answered(t, now, clock);
+		answer(t, now, clock);
 	}
 	return pbft_ticker_send(t, end);
 }
@@ -259,13 +408,13 @@ static void estimates(void)
 
 	pbft_ticker_begin(&t, SEC, DIRECT_TIMEOUT, false);
 	pbft_ticker_send(&t, SEC);
-	pbft_ticker_answered(&t, SEC, 5000);
+	answer(&t, SEC, 5000);
 	ok(pbft_ticker_send(&t, SEC + 250 * MS) == 5250,
 	   "a voter's estimate of the lease clock follows real time");
-	pbft_ticker_answered(&t, 3 * SEC, 5600);
+	answer(&t, 3 * SEC, 5600);
 	ok(pbft_ticker_send(&t, 3 * SEC) == 5000 + PBFT_TICK_LEAD,
 	   "a late answer advances the estimate by at most the lead");
-	pbft_ticker_answered(&t, 3600 * SEC, 5600);
+	answer(&t, 3600 * SEC, 5600);
 	ok(tick_until(&t, 3609 * SEC, 5600) == 5600,
 	   "after an outage, the estimate pauses so that clients can resend their renewals");
 	ok(pbft_ticker_send(&t, 3610 * SEC + 100 * MS) == 5700,
@@ -281,7 +430,7 @@ static void stop_ticker(struct pbft_ticker *t)
 	*t = (struct pbft_ticker){ 0 };
 	pbft_ticker_begin(t, 10 * SEC, DIRECT_TIMEOUT, false);
 	pbft_ticker_wanted(t, 10 * SEC, true);
-	pbft_ticker_answered(t, 10 * SEC, 5000);
+	answer(t, 10 * SEC, 5000);
 }
 
 static void restarts(void)
@@ -295,17 +444,17 @@ static void restarts(void)
 
 	stop_ticker(&t);
 	pbft_ticker_begin(&t, 70 * SEC, DIRECT_TIMEOUT, true);
-	pbft_ticker_answered(&t, 70 * SEC, 65000);
+	answer(&t, 70 * SEC, 65000);
 	ok(tick_until(&t, 72 * SEC, 65000 + PBFT_TICK_LEAD) == 65000 + PBFT_TICK_LEAD,
 	   "after a long absence, ticks from before an outage do not end the grace period");
-	pbft_ticker_answered(&t, 72 * SEC, 66000);
+	answer(&t, 72 * SEC, 66000);
 	ok(pbft_ticker_send(&t, 72 * SEC + 250 * MS) == 66250,
 	   "it ends when the lease clock shows that the cluster has served");
 
 	stop_ticker(&t);
 	pbft_ticker_begin(&t, 70 * SEC, DIRECT_TIMEOUT, false);
 	ok(pbft_ticker_wanted(&t, 70 * SEC, false), "a voter remembers leases that its database lacks");
-	pbft_ticker_answered(&t, 500 * SEC, 5000);
+	answer(&t, 500 * SEC, 5000);
 	ok(tick_until(&t, 503 * SEC, 5000) == 5000,
 	   "the grace period begins when the cluster serves again, not when the voter starts");
 	pbft_ticker_begin(&t, 503 * SEC + 100 * MS, DIRECT_TIMEOUT, true);
@@ -313,7 +462,7 @@ static void restarts(void)
 
 	stop_ticker(&t);
 	pbft_ticker_begin(&t, 10 * SEC, DIRECT_TIMEOUT, true);
-	pbft_ticker_answered(&t, 10 * SEC, 100);
+	answer(&t, 10 * SEC, 100);
 	ok(pbft_ticker_send(&t, 10 * SEC) == 100, "an estimate of another cluster is discarded");
 }
 
@@ -402,6 +551,10 @@ int main(void)
 	crowds();
 	byzantine_voters();
 	never_early();
+	sleeping();
+	outage_in_a_sleep();
+	estimates_differ();
+	never_early_in_sleeps();
 	estimates();
 	restarts();
 	locks();

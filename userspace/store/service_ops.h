@@ -20,6 +20,22 @@ struct pbft_op;
 #define PBFT_TICK_LEAD		600
 /* A result of needs_ticks(): the last tick has left work that is already due. */
 #define PBFT_TICKS_OVERDUE	2
+/* Another result: the clock sleeps, and nothing needs it before the first deadline. */
+#define PBFT_TICKS_ASLEEP	3
+/*
+ * From cluster version 4 on, the clock sleeps while all deadlines are far away. It counts its phases,
+ * of which the odd ones are sleeps. A tick names the phase in the bits above its estimate.
+ */
+#define PBFT_TICK_TIME_BITS	44
+#define PBFT_TICK_TIME_MAX	((1ull << PBFT_TICK_TIME_BITS) - 1)
+#define PBFT_SLEEP_MAX		300000	/* the voters end a sleep after this many ms */
+
+/* The result of a tick, as numbers of 8 bytes. Before cluster version 4 it has only the first. */
+struct pbft_lease_clock {
+	u64 time;
+	u64 phase, since;	/* the current phase, and the clock's value when it began */
+	u64 deadline;		/* the first deadline of a lease */
+};
 
 /* One voter's estimate of the lease clock, the replicated time against which leases expire. */
 struct pbft_tick {
@@ -83,7 +99,7 @@ struct pbft_service_ops {
 	 * Optional, for a service with a replicated clock for leases. While needs_ticks() returns
 	 * 1, the daemons periodically submit operations called ticks, which advance that clock.
 	 * While it returns PBFT_TICKS_OVERDUE they do so without a pause. tick() executes one, and
-	 * its result is the clock's value in 8 bytes.
+	 * its result is a struct pbft_lease_clock.
 	 */
 	int (*needs_ticks)(struct pbft_store *st);
 	int (*tick)(struct pbft_op *op, const struct pbft_tick *tick);

@@ -62,7 +62,7 @@ static int has_to_tick(struct pbft_proposal *p, struct lease_clock *c, u64 now)
 	if (now < t->due)
 		return need == PBFT_TICKS_OVERDUE;
 	t->due = now + PBFT_TICK_PERIOD;
-	if (pbft_ticker_wanted(t, now, need) || was_needed)
+	if (pbft_ticker_wanted(t, now, need) || was_needed || pbft_ticker_sleeps(t))
 		pbft_ticker_save(t, c->fd);
 	return t->needed;
 }
@@ -94,13 +94,16 @@ static void submitting(struct pbft_proposal *p, u64 now)
 static void answered(struct pbft_proposal *p, const struct pbft_result *result)
 {
 	struct lease_clock *c = p->state;
-	__le64 clock;
+	__le64 n[4] = { 0 };
 
 	c->ticker.sent_at = 0;
-	if (!result || result->status != PBFT_DONE || result->len != sizeof(clock))
+	if (!result || result->status != PBFT_DONE ||
+	    (result->len != sizeof(n[0]) && result->len != sizeof(n)))
 		return;
-	memcpy(&clock, result->data, sizeof(clock));
-	pbft_ticker_answered(&c->ticker, now_ns(), le64_to_cpu(clock));
+	memcpy(n, result->data, result->len);
+	pbft_ticker_answered(&c->ticker, now_ns(), &(struct pbft_lease_clock){
+		le64_to_cpu(n[0]), le64_to_cpu(n[1]), le64_to_cpu(n[2]), le64_to_cpu(n[3]),
+	});
 	c->ticked = true;
 }
 

@@ -2,11 +2,10 @@
 /*
  * A voter's estimate of the lease clock, the replicated time against which leases expire. Two rules
  * ensure that no lease expires early. The estimate advances no faster than real time, except to
- * catch up with the lease clock. And it is never more than PBFT_TICK_LEAD ahead of the last known
- * value of that clock. The proof is in Documentation/internals/mvcc.rst.
+ * catch up with the lease clock. And unless that clock sleeps, it is never more than PBFT_TICK_LEAD
+ * ahead of the clock's last known value. The proof is in Documentation/internals/mvcc.rst.
  */
 #include "lib/util/clock.h"
-#include "store/service_ops.h"
 #include "ticker.h"
 
 /*
@@ -30,14 +29,6 @@ void pbft_ticker_begin(struct pbft_ticker *t, u64 now, u64 timeout, bool leases)
 		t->served_at = now;
 }
 
-bool pbft_ticker_wanted(struct pbft_ticker *t, u64 now, bool needed)
-{
-	t->needed = needed || t->owed;
-	if (!t->needed)
-		t->served_at = now;
-	return t->needed;
-}
-
 static bool was_unserved(const struct pbft_ticker *t, u64 now)
 {
 	return !t->served_at || now - t->served_at >= PBFT_TICK_PERIOD + OUTAGE * t->timeout;
@@ -48,15 +39,30 @@ static void advance(struct pbft_ticker *t, u64 now)
 	const u64 since = max(t->at, t->hold_until);
 
 	if (now > since && !was_unserved(t, now))
-		t->estimate = min(t->estimate + now - since, t->seen + LEAD);
+		t->estimate = min(t->estimate + now - since,
+				  pbft_ticker_sleeps(t) ? U64_MAX : t->seen + LEAD);
 	t->at = now;
+}
+
+/* If the state disagrees with us on whether the clock sleeps, a tick tells us its phase. */
+bool pbft_ticker_wanted(struct pbft_ticker *t, u64 now, int need)
+{
+	if (pbft_ticker_sleeps(t)) {
+		t->owed |= was_unserved(t, now);
+		advance(t, now);
+		need = need != PBFT_TICKS_ASLEEP || t->estimate >= t->alarm;
+	}
+	t->needed = need || t->owed;
+	if (!t->needed)
+		t->served_at = now;
+	return t->needed;
 }
 
 u64 pbft_ticker_send(struct pbft_ticker *t, u64 now)
 {
 	advance(t, now);
 	t->sent_at = now;
-	return t->estimate / NSEC_PER_MSEC;
+	return t->phase << PBFT_TICK_TIME_BITS | t->estimate / NSEC_PER_MSEC;
 }
 
 /*
@@ -75,18 +81,38 @@ static void update_hold(struct pbft_ticker *t, u64 now, u64 clock)
 }
 
 /*
- * Handle the reply to the operation that submitted our estimate of the lease clock (the replicated
- * time against which leases expire). @clock is the new agreed value. advance() must run before
- * t->seen is updated, so that the old agreed value still limits how far our estimate advances.
+ * Leases get deadlines again from the end of a sleep on, so our estimate may lead the clock of that
+ * moment by at most LEAD. If we have missed that moment, only the clock itself is safe.
+ *
+ * We cannot notice an outage during a sleep. So end it early enough that the first lease's holder has
+ * as long to renew as after an outage.
  */
-void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock)
+static void update_phase(struct pbft_ticker *t, const struct pbft_lease_clock *c)
 {
-	clock *= NSEC_PER_MSEC;
+	const u64 margin = min(c->deadline, (OUTAGE + GRACE) * t->timeout / NSEC_PER_MSEC);
+	const bool missed = c->phase - t->phase > 1;
+
+	if (missed || (pbft_ticker_sleeps(t) && c->phase != t->phase))
+		t->estimate = missed ? 0 : min(t->estimate, c->since * NSEC_PER_MSEC + LEAD);
+	t->phase = c->phase;
+	t->owed = pbft_ticker_sleeps(t) && (t->owed || missed);
+	t->alarm = min(c->deadline - margin, c->since + PBFT_SLEEP_MAX) * NSEC_PER_MSEC;
+}
+
+/*
+ * Handle the reply to the operation that submitted our estimate of the lease clock (the replicated
+ * time against which leases expire). advance() must run before t->seen is updated,
+ * so that the old agreed value still limits how far our estimate advances.
+ */
+void pbft_ticker_answered(struct pbft_ticker *t, u64 now, const struct pbft_lease_clock *result)
+{
+	const u64 clock = result->time * NSEC_PER_MSEC;
+
 	update_hold(t, now, clock);
 	advance(t, now);
 	t->sent_at = 0;
 	t->served_at = now;
-	t->owed = false;
+	update_phase(t, result);
 	/* The clock never falls, so a saved estimate above it was of another cluster. */
 	t->estimate = clock < t->seen ? clock : max(t->estimate, clock);
 	t->seen = clock;

@@ -6,7 +6,7 @@
 #ifndef PBFT_PBFTD_VOTES_TICKER_H
 #define PBFT_PBFTD_VOTES_TICKER_H
 
-#include "core/base/types.h"
+#include "store/service_ops.h"
 
 #define PBFT_TICK_MAGIC		"\0pbfttk\1"
 #define PBFT_TICK_PERIOD	(250 * NSEC_PER_MSEC)
@@ -19,6 +19,8 @@ struct pbft_ticker {
 	u64 timeout;		/* the cluster's Timeout setting */
 	u64 estimate, at;	/* our estimate of the lease clock, and when it was updated */
 	u64 seen;		/* the lease clock according to the last reply */
+	u64 phase;		/* and its phase; the clock sleeps in the odd ones */
+	u64 alarm;		/* the estimate at which we end that sleep */
 	/* When our last tick was answered, or none was needed; 0: unknown. */
 	u64 served_at;
 	/*
@@ -32,7 +34,8 @@ struct pbft_ticker {
 	bool needed;		/* ticks were needed when we last looked */
 	/*
 	 * Ticks were needed before this start, and none has been answered since. The database may
-	 * not show that need until it has caught up.
+	 * not show that need until it has caught up. If the clock sleeps, this lasts until it has
+	 * woken, because only then do we learn the time that we have missed.
 	 */
 	bool owed;
 };
@@ -42,12 +45,17 @@ struct pbft_ticker {
  * cluster's Timeout, and @leases says whether any lease exists.
  */
 void pbft_ticker_begin(struct pbft_ticker *t, u64 now, u64 timeout, bool leases);
-/* Call once in each period, with whether the service needs ticks. Return true to submit one. */
-bool pbft_ticker_wanted(struct pbft_ticker *t, u64 now, bool needed);
-/* Return the estimate of the lease clock to submit now, in ms, and record that it was sent. */
+/* Call once in each period, with the result of needs_ticks(). Return true to submit a tick. */
+bool pbft_ticker_wanted(struct pbft_ticker *t, u64 now, int need);
+/* Return the tick to submit now, which has our phase and our estimate in ms. Record that it was sent. */
 u64 pbft_ticker_send(struct pbft_ticker *t, u64 now);
-/* Call when the submitted estimate has been executed. @clock is the resulting lease clock in ms. */
-void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock);
+/* Call with the result of that tick. */
+void pbft_ticker_answered(struct pbft_ticker *t, u64 now, const struct pbft_lease_clock *result);
+
+static inline bool pbft_ticker_sleeps(const struct pbft_ticker *t)
+{
+	return t->phase % 2;
+}
 
 /*
  * ticker_file.c: read @t from the database directory @dir. @last_batch_at is the agreed time of the

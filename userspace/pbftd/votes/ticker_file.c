@@ -63,6 +63,7 @@ int pbft_ticker_load(struct pbft_ticker *t, const char *dir, u64 last_batch_at)
 	else
 		*t = (struct pbft_ticker){
 			.estimate = s.ticker.estimate, .seen = s.ticker.seen, .needed = s.ticker.needed,
+			.phase = s.ticker.phase,
 		};
 	return fd;
 }

@@ -268,7 +268,7 @@ static int begin(struct pbft_task *t)
 	struct daemon *d = t->d;
 
 	if (d->store && !d->backend->can_vote && pbft_service_of(d->store)->tick)
-		pbft_log(LOG_WARNING, "this daemon cannot report the time to the cluster, because %s; leases expire and compaction frees space only while at least f + 1 voters report it",
+		pbft_log(LOG_WARNING, "this daemon cannot report the time to the cluster, because %s; leases expire and compaction frees space only while a quorum of the voters reports it",
 			 d->backend->why_no_client);
 	if (!d->store || !d->backend->can_vote)
 		return PBFT_TASK_UNUSED;

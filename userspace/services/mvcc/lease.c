@@ -101,14 +101,22 @@ void mvcc_write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl)
  * Set and store the deadline of a granted or renewed lease. The replicated lease clock (clock.c)
  * advances in steps, and the correct voters' estimates of the time may already be PBFT_TICK_LEAD
  * ahead of it. Add that much, so that the next step cannot expire the lease early.
+ *
+ * A clock that sleeps is further behind. The lease then gets the deadline 0, which makes the voters
+ * wake the clock, and its TTL starts after that.
  */
-static int start_ttl(struct mvcc *m, u64 id, struct mvcc_lease *l)
+static int set_deadline(struct mvcc *m, u64 id, struct mvcc_lease *l)
 {
 	struct mvcc_key k;
 
-	l->deadline = m->meta.clock + l->ttl * 1000 + PBFT_TICK_LEAD;
-	mvcc_write_lease(m, id, l->ttl, l->ttl);
+	l->deadline = mvcc_clock_sleeps(m) ? 0 : m->meta.clock + l->ttl * 1000 + PBFT_TICK_LEAD;
 	return store(m, id, l) ?: mvcc_store(m, deadline_key(&k, id, l), "", 0);
+}
+
+static int start_ttl(struct mvcc *m, u64 id, struct mvcc_lease *l)
+{
+	mvcc_write_lease(m, id, l->ttl, l->ttl);
+	return set_deadline(m, id, l);
 }
 
 /*
@@ -273,18 +281,19 @@ int mvcc_op_revoke(struct mvcc *m, struct mvcc_reader *r)
 }
 
 /*
- * Revoke the lease whose deadline record has @key, and set @k to that key. Add the lease and its
- * keys to *@done.
+ * Revoke the lease whose deadline record has @key, or start its TTL if that deadline is 0. Set @k to
+ * the record's key, and add the lease and its revoked keys to *@done.
  */
 static int expire(struct mvcc *m, const MDB_val *key, struct mvcc_key *k, u64 *done)
 {
 	const u64 id = mvcc_number_at(key, 9, 8);
 	struct mvcc_lease l;
 	const int err = load(m, id, &l);
-	const u32 work = work_to_end(m, &l);
-	const int ret = err ?: end_lease(m, id, &l);
+	const u32 work = l.deadline ? work_to_end(m, &l) : 0;
+	int ret;
 
 	deadline_key(k, id, &l);
+	ret = err ?: l.deadline ? end_lease(m, id, &l) : mvcc_erase(m, k) ?: set_deadline(m, id, &l);
 	*done += 1 + work / MVCC_DELETE;
 	mvcc_count_work(m, MVCC_DELETE + work);
 	return ret == MVCC_BUSY ? 0 : ret > 0 ? mvcc_damaged(m) : ret;
@@ -341,7 +350,7 @@ int mvcc_expire_leases(struct mvcc *m)
 	u64 done = 0;
 	int err;
 
-	mvcc_key(&k, MVCC_DEADLINE);
+	mvcc_lease_key(&k, MVCC_DEADLINE, mvcc_clock_sleeps(m) ? 1 : 0);
 	while (!(err = mvcc_first(m, &k, 1, &key, &value))) {
 		const u64 deadline = mvcc_number_at(&key, 1, 8);
 

@@ -7,7 +7,7 @@
 
 struct mvcc_lease {
 	u64 ttl;		/* seconds */
-	u64 deadline;
+	u64 deadline;		/* 0: the TTL starts when the lease clock has woken */
 	u64 keys;
 	/* These two are stored only if one of them is not 0. */
 	u64 role;		/* the id of the role that granted the lease */

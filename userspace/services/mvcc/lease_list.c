@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Describes a lease and lists its keys, or lists the leases. A list comes in pages. */
 #include "lease.h"
+#include "lib/util/clock.h"
 
 /* A page passes over at most so many keys that a large deletion covers. */
 #define COVERED_MAX	1024
@@ -72,9 +73,23 @@ static int write_keys(struct mvcc *m, u64 id, struct pbft_slice from)
 	return end_page(m, &p, ret);
 }
 
+/*
+ * Return the seconds that @l has left. While the lease clock sleeps, the agreed time estimates how far
+ * it is behind. That affects only this answer, and never an expiry.
+ */
+static s64 remaining(const struct mvcc *m, const struct mvcc_lease *l)
+{
+	const u64 slept = (m->op->time - min(m->op->time, m->meta.since_agreed)) / NSEC_PER_MSEC;
+	u64 now = m->meta.clock;
+
+	if (mvcc_clock_sleeps(m))
+		now = max(now, m->meta.since + min_t(u64, slept, PBFT_SLEEP_MAX));
+	return l->deadline ? (l->deadline - min(l->deadline, now + PBFT_TICK_LEAD)) / 1000 : l->ttl;
+}
+
 int mvcc_op_lease(struct mvcc *m, struct mvcc_reader *r)
 {
-	const u64 id = mvcc_get(r, 8), flags = mvcc_get(r, 1), now = m->meta.clock + PBFT_TICK_LEAD;
+	const u64 id = mvcc_get(r, 8), flags = mvcc_get(r, 1);
 	const struct pbft_slice from = mvcc_get_string(r);
 	struct mvcc_lease l;
 	int missing;
@@ -84,7 +99,10 @@ int mvcc_op_lease(struct mvcc *m, struct mvcc_reader *r)
 	missing = mvcc_lease_find(m, id, &l);
 	if (missing < 0)
 		return missing;
-	mvcc_write_lease(m, id, missing ? -1 : (s64)(l.deadline - min(l.deadline, now)) / 1000, l.ttl);
+	/* Only an ordered operation knows the agreed time. */
+	if (m->op->read && !missing && mvcc_clock_sleeps(m))
+		return MVCC_ORDER;
+	mvcc_write_lease(m, id, missing ? -1 : remaining(m, &l), l.ttl);
 	if (flags && missing)
 		begin_page(m);
 	return flags && !missing ? write_keys(m, id, from) : 0;

@@ -67,6 +67,11 @@ struct mvcc_meta {
 	 * struct mvcc differs, the cluster has been restored since that write.
 	 */
 	u64 restored;
+	/*
+	 * The phase of the lease clock (clock.c), and the clock and the agreed time at its beginning.
+	 * These three are stored only if @phase is not 0.
+	 */
+	u64 phase, since, since_agreed;
 };
 
 /* A large deletion whose events are still being written (large_deletion.c). */
@@ -105,6 +110,12 @@ struct mvcc {
 	const struct mvcc_range *to_count;	/* it was refused until this range is counted */
 	struct mvcc_deletion deletion;	/* last, because it is too large to clear each time */
 };
+
+/* Does the lease clock sleep? It may then be up to PBFT_SLEEP_MAX behind. */
+static inline bool mvcc_clock_sleeps(const struct mvcc *m)
+{
+	return m->v4 && m->meta.phase % 2;
+}
 
 /* The costs that count against a request's work limit. One unit of work is about 50 ns. */
 #define MVCC_STEP	1	/* cost of stepping to the next record */

@@ -246,7 +246,8 @@ int mvcc_end(struct mvcc *m)
 {
 	struct mvcc_key k;
 	const int err = !m->meta_changed ? 0 :
-			mvcc_store_numbers(m, mvcc_key(&k, MVCC_META), (u64 *)&m->meta, META_NUMBERS);
+			mvcc_store_numbers(m, mvcc_key(&k, MVCC_META), (u64 *)&m->meta,
+					   META_NUMBERS - (m->meta.phase ? 0 : 3));
 
 	mvcc_offer_stamp(m);
 	if (!err)

@@ -81,7 +81,7 @@ int mvcc_op_upload(struct mvcc *m, struct mvcc_reader *r)
 	ret = mvcc_check_space(m, piece.len);
 	if (ret)
 		return erase(m, &u) ?: ret;
-	u.stored.deadline = m->meta.clock + UPLOAD_TTL;
+	u.stored.deadline = m->meta.clock + UPLOAD_TTL + (mvcc_clock_sleeps(m) ? PBFT_SLEEP_MAX : 0);
 	u.stored.len += piece.len;
 	return mvcc_store(m, piece_key(&k, &u, offset), piece.data, piece.len) ?:
 	       mvcc_store_numbers(m, key_of(&k, MVCC_UPLOAD, &u), (u64 *)&u.stored, 2);
