@@ -7,6 +7,7 @@
 #include "../unit/roles.h"
 #include "../unit/tap.h"
 #include "direct.h"
+#include "store/format.h"
 
 #define APP	101
 #define SECRET	"SECRET"
@@ -126,13 +127,19 @@ static void put_upload(bool commit)
 	mvcc_patch(&w, 7, len, 4);
 }
 
+static void put_cursor(void)
+{
+	mvcc_put(&w, 1 + random_below(4), 4);
+	put_range();
+}
+
 /* The fields of each operation. A digit is that many zeros, and those after '?' are optional. */
 static const char *const layouts[] = {
 	[PBFT_MVCC_COMPACT] = "v", [PBFT_MVCC_GRANT] = "l8", [PBFT_MVCC_RENEW] = "l",
 	[PBFT_MVCC_REVOKE] = "l", [PBFT_MVCC_LEASE] = "lK4", [PBFT_MVCC_LEASES] = "4",
 	[PBFT_MVCC_STATUS] = "v?r", [MVCC_OP_REQUESTS] = "q?qq", [MVCC_OP_UPLOAD] = "u",
 	[MVCC_OP_COMMIT] = "c", [MVCC_OP_PAGE] = "vb314r", [MVCC_OP_VALUE] = "vb3b",
-	[MVCC_OP_EVENTS] = "Pv4v8r?d",
+	[MVCC_OP_EVENTS] = "Pv4v8r?d?e",
 };
 
 static void put_field(char field)
@@ -151,8 +158,12 @@ static void put_field(char field)
 		mvcc_put(&w, digest, 8);
 	else if (field == 'b')
 		mvcc_put(&w, one_in(3), 1);
-	else if (field == 'K' || field == 'P')
-		mvcc_put(&w, field == 'K' ? PBFT_MVCC_KEYS_ONLY : PBFT_MVCC_PREV_KV, 1);
+	else if (field == 'K')
+		mvcc_put(&w, PBFT_MVCC_KEYS_ONLY, 1);
+	else if (field == 'P')
+		mvcc_put(&w, PBFT_MVCC_PREV_KV | (one_in(4) ? 0 : MVCC_LIST_DELETED), 1);
+	else if (field == 'e')
+		put_cursor();
 	else if (field != '?')
 		mvcc_put(&w, 0, field - '0');
 }
@@ -192,6 +203,7 @@ static void fill(u32 world)
 	direct_open(1u << 30);
 	direct.ticking = false;
 	test_set_rules(direct.st, RULES);
+	pbft_store_enable_version(direct.st, 4);
 	CALL(PBFT_MVCC_GRANT, .lease = 1, .ttl = 1000 + world);
 	direct_execute(APP, (u8[18]) { MVCC_MAGIC, PBFT_MVCC_GRANT, 2 }, 18);
 	memcpy(&digest, direct_execute(APP, (u8[10]) { MVCC_MAGIC, PBFT_MVCC_STATUS }, 10).p + 35, 8);
@@ -208,6 +220,8 @@ static void fill(u32 world)
 	PUT("zz" SECRET, value, .lease = 2);
 	CALL(PBFT_MVCC_PUT, .key = TEXT("m/2"), .value = { value, sizeof(value) });
 	CALL(PBFT_MVCC_PUT, .key = { key, sizeof(key) }, .value = TEXT(value));
+	PUT("m/" SECRET, value);
+	CALL(PBFT_MVCC_DELETE, .key = TEXT("m/" SECRET));
 	revision = direct_revision();
 }
 

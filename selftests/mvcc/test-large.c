@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Tests long keys and large deletions at their real limits. test-model.c tests them at random. */
+#include "../unit/roles.h"
 #include "../unit/tap.h"
 #include "direct.h"
 #include "store/format.h"
@@ -287,6 +288,148 @@ static void large_leases(void)
 	direct_close();
 }
 
+/* ---- from cluster version 4 on, nobody waits ------------------------------------------------- */
+
+static void open_version_4(void)
+{
+	direct_open(1ull << 32);
+	pbft_store_enable_version(direct.st, 4);
+	direct.ticking = false;
+}
+
+/* Without ticks, no deletion here stores more than its first event. */
+static void nobody_waits(void)
+{
+	struct pbft_mvcc_request txn[] = {
+		{ PBFT_MVCC_PUT, .key = TEXT("0") }, { PBFT_MVCC_DELETE, RANGE("a", "b") },
+		{ PBFT_MVCC_PUT, .key = TEXT("z") },
+	};
+	struct direct_watch all, one, other, late;
+	s64 before;
+
+	open_version_4();
+	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
+	fill('a', MANY, 7, 7);
+	fill('b', MANY, 7, 0);
+	PUT("c", "", .lease = 7);
+	before = direct_revision();
+	direct_watch(&one, TEXT("a009000"), TEXT(""), 0);
+	direct_run(NSEC_PER_SEC / 10);
+	CALL(PBFT_MVCC_TXN, .success = txn, .n_success = 3);
+	direct_run(NSEC_PER_SEC / 100);
+	ok(one.events == 1, "a waiting watch gets its event of a large deletion at once");
+	direct_watch(&other, TEXT("z"), TEXT(""), 0);
+	PUT("a000005", "again");
+	PUT("z", "");
+	direct_watch(&all, TEXT("0"), TEXT("zz"), before + 1);
+	direct_run(NSEC_PER_SEC / 10);
+	ok(all.events == MANY + 4 && other.events == 1, "so do a watch of all keys and one of others");
+	ok(keys_of(7) == 1, "a lease is listed past its deleted keys");
+	ok(!CALL(PBFT_MVCC_DELETE, RANGE("a", "c")) && direct_response->count == MANY + 1,
+	   "a second large deletion counts only the keys that the first has left");
+	ok(!CALL(PBFT_MVCC_REVOKE, .lease = 7) && !count_at("a", "d", 0) &&
+	   direct_records(MVCC_DELETION) == 3, "a large lease ends beside both");
+	direct_run(NSEC_PER_SEC / 10);
+	ok(all.events == 2 * MANY + 6 && one.events == 1, "each deleted key has one event");
+	ok(count_at("a", "d", before + 1) == MANY + 1, "reads in between see the later deletions' keys");
+	finish_deletion();
+	direct_watch(&late, TEXT("0"), TEXT("zz"), before + 1);
+	direct_run(NSEC_PER_SEC);
+	ok(late.events == all.events && !direct_records(MVCC_DELETION) && !direct_records(MVCC_ATTACHED),
+	   "the ticks store the same events");
+	direct_close();
+}
+
+static void open_paused(struct direct_watch *w, const char *key, s64 start)
+{
+	direct_watch(w, TEXT(key), TEXT(""), start);
+	pbft_mvcc_watch_pause(w->w, true);
+}
+
+/* A watch appears after each number of round trips, while a poll passes over its deleted keys. */
+static void unwatched_deletion(void)
+{
+	struct direct_watch low, high, inside;
+	bool complete = true;
+	s64 before;
+	u64 reads;
+
+	open_version_4();
+	fill('m', MANY, 7, 0);
+	before = direct_revision();
+	direct_watch(&low, TEXT("a"), TEXT(""), 0);
+	direct_watch(&high, TEXT("z"), TEXT(""), 0);
+	open_paused(&inside, "m017000", 0);
+	direct_run(NSEC_PER_SEC);
+	reads = direct.reads;
+	CALL(PBFT_MVCC_DELETE, RANGE("m", "n"));
+	PUT("z", "");
+	direct_run(NSEC_PER_SEC / 10);
+	ok(high.events == 1 && direct.reads - reads < 10, "nobody lists deleted keys that nobody watches");
+	for (u32 trips = 0; trips < 8; trips++) {
+		pbft_mvcc_watch_close(low.w);
+		pbft_mvcc_watch_close(high.w);
+		pbft_mvcc_watch_close(inside.w);
+		open_paused(&inside, "m017000", before + 1);
+		open_paused(&low, "a", before + 1);
+		open_paused(&high, "z", before + 1);
+		direct_run(NSEC_PER_SEC);
+		pbft_mvcc_watch_pause(low.w, false);
+		pbft_mvcc_watch_pause(high.w, false);
+		for (u32 i = 0; i < trips; i++)
+			pbft_mvcc_poll(direct.m, 0);
+		pbft_mvcc_watch_pause(inside.w, false);
+		direct_run(NSEC_PER_SEC / 10);
+		complete &= inside.events == 1 && high.events == 1;
+	}
+	ok(complete, "a watch that is resumed meanwhile misses no event");
+	pbft_mvcc_watch_close(low.w);
+	pbft_mvcc_watch_close(high.w);
+	pbft_mvcc_watch_close(inside.w);
+
+	test_set_rules(direct.st, "allow r read m001\nallow r read m016\nassign 100 r\n");
+	pbft_store_enable_version(direct.st, 4);
+	direct_execute(RAW, "", 1);
+	open_paused(&low, "m001999", before + 1);
+	direct_watch(&high, TEXT("m016"), TEXT("m017"), before + 1);
+	pbft_mvcc_watch_pause(low.w, false);
+	direct_run(NSEC_PER_SEC);
+	ok(low.events == 1 && high.events == 1000, "a role gets the deleted keys that it may read");
+	direct_close();
+}
+
+/* Long keys make a deletion large with few of them, and fill a cursor. */
+static void long_lease(void)
+{
+	enum { KEYS = 1500 };
+	struct direct_watch w;
+
+	open_version_4();
+	CALL(PBFT_MVCC_GRANT, .lease = 1, .ttl = 1000);
+	fill('a', KEYS, PBFT_MVCC_LONG_KEY_MAX, 1);
+	direct_watch(&w, TEXT("a"), TEXT("b"), 0);
+	CALL(PBFT_MVCC_REVOKE, .lease = 1);
+	direct_run(NSEC_PER_SEC / 10);
+	ok(direct_records(MVCC_DELETION) && w.events == KEYS,
+	   "a watch gets the long keys of a large lease at once");
+	direct_close();
+}
+
+static void switch_while_counting(void)
+{
+	open_version_3();
+	direct.ticking = false;
+	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
+	fill('a', MANY, 7, 7);
+	raw_delete(TEXT("a"), TEXT("b"));
+	raw_delete(TEXT("a"), TEXT("b"));
+	CALL(PBFT_MVCC_REVOKE, .lease = 7);
+	pbft_store_enable_version(direct.st, 4);
+	ok(!CALL(PBFT_MVCC_DELETE, RANGE("a", "b")) && !direct_response->count,
+	   "a count from before version 4 is not trusted");
+	direct_close();
+}
+
 static void restored_revisions(void)
 {
 	s64 revision[2];
@@ -311,6 +454,10 @@ int main(void)
 	writes_while_counting();
 	deletions_while_counting();
 	large_leases();
+	nobody_waits();
+	unwatched_deletion();
+	long_lease();
+	switch_while_counting();
 	restored_revisions();
 	return done_testing();
 }

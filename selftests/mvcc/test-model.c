@@ -27,7 +27,7 @@ static bool one_in(u32 n)
 /* ---- large deletions with few keys ------------------------------------------------------ */
 
 static bool deferring, alone;
-static u32 steps_deferred;
+static u32 steps_deferred, steps_queued;
 
 __typeof__(mvcc_is_large_deletion) __wrap_mvcc_is_large_deletion;
 __typeof__(mvcc_tick_has_written) __wrap_mvcc_tick_has_written;
@@ -35,7 +35,7 @@ __typeof__(mvcc_tick_has_written) __wrap_mvcc_tick_has_written;
 /* A large deletion lets other requests overtake it, which the model does not know. */
 bool __wrap_mvcc_is_large_deletion(const struct mvcc *m, u64 work)
 {
-	return deferring && alone && work && !mvcc_is_deleting(m);
+	return deferring && alone && work && mvcc_may_defer(m);
 }
 
 bool __wrap_mvcc_tick_has_written(u64 work)
@@ -157,6 +157,14 @@ static void random_admin_request(struct pbft_mvcc_request *rq)
 		};
 }
 
+static bool has_keys(s64 lease)
+{
+	for (u32 i = 0; i < MODEL_KEYS; i++)
+		if (model_version(&model, model_keys[i], model.count).lease == lease)
+			return true;
+	return false;
+}
+
 struct outcome {
 	bool done;
 	int err;
@@ -187,6 +195,8 @@ static void run_group(void)
 		while (model_writes(&rq[i]) != model_writes(&rq[0]));
 		if (count == 1 && one_in(8))
 			random_admin_request(&rq[i]);
+		/* A large lease takes a revision even if another deletion has taken all its keys. */
+		alone &= rq[i].type != PBFT_MVCC_REVOKE || has_keys(rq[i].lease);
 		o[i].err = pbft_mvcc_submit(direct.m, &rq[i], 0, keep, &o[i]);
 		o[i].done = o[i].err;
 	}
@@ -382,6 +392,7 @@ static void run(const char *name, u32 how, u32 steps)
 			pbft_store_enable_version(direct.st, 4);
 		run_group();
 		steps_deferred += deferring && direct_records(MVCC_DELETION);
+		steps_queued += deferring && direct_records(MVCC_DELETION) > 1;
 		if (one_in(6))
 			change_watch(&watchers[random_below(WATCHES)]);
 		if (one_in(40))
@@ -409,7 +420,8 @@ int main(void)
 	run("long keys", VERSION_4 | LONG_KEYS, steps / 2);
 	run("large deletions", VERSION_3 | VERSION_4 | DEFER, steps);
 	run("large deletions of long keys", VERSION_3 | VERSION_4 | DEFER | LONG_KEYS, steps / 2);
-	ok(steps_deferred, "%u steps ran during a large deletion", steps_deferred);
+	ok(steps_queued, "%u steps ran during a large deletion, %u of them during several",
+	   steps_deferred, steps_queued);
 	diag("%llu watches were ended by compaction", (unsigned long long)watches_compacted);
 	return done_testing();
 }

@@ -7,6 +7,7 @@
 
 #include "../unit/tap.h"
 #include "direct.h"
+#include "store/format.h"
 
 #define MS	NSEC_PER_MSEC
 #define SEC	NSEC_PER_SEC
@@ -53,6 +54,7 @@ static void costs(void)
 	s64 head;
 
 	direct_open(1u << 30);
+	pbft_store_enable_version(direct.st, 4);
 	watch(&w, "quiet", "", 0);
 	direct_run(10 * SEC);
 	ok(!direct.ordered && direct.reads <= 22, "an idle watch polls twice a second, outside the log");

@@ -49,17 +49,20 @@ static void encode(struct buf *out, struct events run, bool grpc)
 	}
 }
 
-/* A position in the history identifies an event. */
+/* A position in the history identifies a put. The index in a large deletion depends on the poll. */
 static void add_shared(struct call *call, struct events run)
 {
 	struct buf name = { 0 }, bytes = { 0 };
 
 	for (const struct pbft_mvcc_event *e = run.at; e < run.end; e++) {
+		const size_t len = e->kv.version ? 0 : e->kv.key.len;
+		const u64 index = len ? len << 32 : e->kv.index;
 		const u64 id[] = {
-			e->kv.mod_revision, e->kv.index << 2 | (e->prev.version > 0) << 1 | call->grpc,
+			e->kv.mod_revision, index << 2 | (e->prev.version > 0) << 1 | call->grpc,
 		};
 
 		buf_add(&name, id, sizeof(id));
+		buf_add(&name, e->kv.key.data, len);
 	}
 	if (!output_add_shared(&call->out, &name)) {
 		encode(&bytes, run, call->grpc);

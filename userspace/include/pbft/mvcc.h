@@ -101,7 +101,11 @@ struct pbft_mvcc_kv {
 	 */
 	int64_t version;
 	int64_t lease;		/* id of the lease that the key is attached to; 0: none */
-	uint64_t index;		/* position of this change within its revision */
+	/*
+	 * The position of this change within its revision. For the events of a large deletion it
+	 * rises within each watch, but may differ between watches.
+	 */
+	uint64_t index;
 };
 
 /* ---- requests ------------------------------------------------------------------- */

@@ -51,6 +51,13 @@ enum mvcc_opcode {
 #define MVCC_RANGE_FLAGS	(PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY | PBFT_MVCC_NO_COUNT)
 /* A flag of MVCC_OP_EVENTS: answer at once even if there is no event. */
 #define MVCC_NO_WAIT	(1u << 7)
+/*
+ * Another, from cluster version 4 on: list the keys of an unfinished large deletion as its events. A
+ * result that ends among them has a cursor, which the next poll repeats: the index after the
+ * deletion(4), and the range that remains to be listed.
+ */
+#define MVCC_LIST_DELETED (1u << 6)
+#define MVCC_CURSOR_MAX	(12 + 2 * MVCC_BOUND_MAX)
 
 /* The results of a range request come in pages. This tells whether another page follows. */
 enum mvcc_page_end {
@@ -113,6 +120,11 @@ static inline bool mvcc_is_past(const struct mvcc_range *r, struct pbft_slice ke
 static inline bool mvcc_contains(const struct mvcc_range *r, struct pbft_slice key)
 {
 	return mvcc_cmp(key, r->key) >= 0 && !mvcc_is_past(r, key);
+}
+
+static inline bool mvcc_overlaps(const struct mvcc_range *a, const struct mvcc_range *b)
+{
+	return mvcc_contains(a, b->key) || mvcc_contains(b, a->key);
 }
 
 /* Does @a end after @b? Both must have an explicit end. */

@@ -25,6 +25,16 @@ static void add_listed(struct mvcc_call *c, struct pbft_slice name)
 	}
 }
 
+/* Let the list continue after @name, and return whether that is valid. */
+static bool continue_after(struct mvcc_call *c, struct pbft_slice name)
+{
+	if (!name.len || name.len >= MVCC_BOUND_MAX)
+		return false;
+	/* The copy ends with a zero byte, which makes it the next possible name. */
+	c->list_from = (struct pbft_slice){ mvcc_copy(&c->arena, name).data, name.len + 1 };
+	return true;
+}
+
 /* Decode a page of keys or lease ids. Return 0 at the end, 1 if more are coming, or -errno. */
 static int decode_list(struct mvcc_call *c, struct mvcc_reader *r)
 {
@@ -35,11 +45,14 @@ static int decode_list(struct mvcc_call *c, struct mvcc_reader *r)
 		name = mvcc_get_string(r);
 		add_listed(c, name);
 	}
-	if (!more || r->bad || !name.len || name.len >= MVCC_BOUND_MAX)
-		return more ? -EBADMSG : 0;
-	/* The copy ends with a zero byte, which makes it the next possible name. */
-	c->list_from = (struct pbft_slice){ mvcc_copy(&c->arena, name).data, name.len + 1 };
-	return 1;
+	return !more ? 0 : !r->bad && continue_after(c, name) ? 1 : -EBADMSG;
+}
+
+/* A page that has found only keys of a large deletion is refused as BUSY, and names the last one. */
+static bool passes_deleted(struct mvcc_call *c, struct mvcc_reader *r)
+{
+	mvcc_get_bytes(r, 4 * sizeof(u64) + 1);
+	return c->rq.type == PBFT_MVCC_LEASE && continue_after(c, mvcc_get_string(r));
 }
 
 static void continue_list(struct mvcc_call *c)
@@ -74,12 +87,12 @@ static int decode(struct mvcc_call *c, struct mvcc_reader *r)
 static void answered(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
 {
 	struct mvcc_call *c = to_call(t);
-	const int more = err ? 0 : decode(c, r);
+	const int more = err ? err == MVCC_BUSY && passes_deleted(c, r) : decode(c, r);
 
-	if (err == MVCC_BUSY)
+	if (err == MVCC_BUSY && !more)
 		mvcc_call_retry(c);
 	else if (more <= 0 || c->arena.err)
-		mvcc_call_finish(c, err ?: c->arena.err ?: more);
+		mvcc_call_finish(c, c->arena.err ?: err ?: more);
 	else
 		continue_list(c);
 }

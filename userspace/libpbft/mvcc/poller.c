@@ -19,6 +19,8 @@
  */
 #define UNWATCHED_PAGES	16
 #define UNWATCHED_PAUSE	(10 * NSEC_PER_MSEC)
+/* A cluster before version 4 refuses the flag MVCC_LIST_DELETED. It is tried again after this time. */
+#define LIST_RETRY	(60 * NSEC_PER_SEC)
 
 static mvcc_reply_fn page_arrived;
 
@@ -43,11 +45,17 @@ static void finish(struct mvcc_poller *f, int err, u64 resume)
 	stop(f);
 }
 
+static bool is_inside_revision(const struct mvcc_poller *f)
+{
+	return f->at.index || f->cursor.len;
+}
+
 static u32 flags_to_send(const struct mvcc_poller *f)
 {
 	const bool brief = f->kind < MVCC_POLL_PREVIOUS && f->replies >= SHARED_REPLIES;
 
-	return (f->flags & ~(brief ? PBFT_MVCC_PREV_KV : 0)) | (f->at.index ? MVCC_NO_WAIT : 0);
+	return (f->flags & ~(brief ? PBFT_MVCC_PREV_KV : 0)) | (f->lists ? MVCC_LIST_DELETED : 0) |
+	       (is_inside_revision(f) ? MVCC_NO_WAIT : 0);
 }
 
 /* A watch that follows a list is usually one reply behind, and should not wait for other lists. */
@@ -64,17 +72,20 @@ static enum mvcc_mode mode_of(const struct mvcc_poller *f)
  */
 static void poll_events(struct mvcc_poller *f)
 {
-	const bool rest = f->at.index;
-	struct pbft_kv_writer w = MVCC_FIELDS;
+	const bool rest = is_inside_revision(f);
+	u8 buf[MVCC_FIELDS_MAX + MVCC_CURSOR_MAX];
+	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 
+	f->sent_at = now_ns();
+	f->lists = f->cursor.len || f->sent_at >= f->task.m->watches->list_from;
 	mvcc_put(&w, flags_to_send(f), 1);
 	mvcc_put_pos(&w, f->at);
 	mvcc_put(&w, rest ? f->at.rev : f->through, 8);
 	mvcc_put(&w, rest ? 0 : f->task.m->client->batch, 8);
 	mvcc_put_range(&w, f->span.range.key, f->span.range.end);
-	if (f->permissions)
+	if (f->permissions || f->cursor.len)
 		mvcc_put(&w, f->permissions, 8);
-	f->sent_at = now_ns();
+	mvcc_put_bytes(&w, f->cursor.data, f->cursor.len);
 	if (mvcc_send(&f->task, mode_of(f), MVCC_OP_EVENTS, &w, page_arrived, NULL))
 		finish(f, -ENOMEM, 0);
 }
@@ -96,6 +107,9 @@ static void decode_event(struct mvcc_poller *f, struct mvcc_reader *r)
 	if (!events)
 		return;
 	mvcc_get_version(r, &e.kv);
+	/* The listed keys of a large deletion all have its first index, so number them. */
+	if (f->n_events && e.kv.mod_revision == events[f->n_events - 1].e.kv.mod_revision)
+		e.kv.index = max(e.kv.index, events[f->n_events - 1].e.kv.index + 1);
 	watched = pbft_interval_find(f->task.m->watches->index, e.kv.key.data, e.kv.key.len);
 	f->watched |= watched;
 	keep_version(f, &e.kv, watched);
@@ -108,6 +122,43 @@ static void decode_event(struct mvcc_poller *f, struct mvcc_reader *r)
 	f->events[f->n_events++] = (struct mvcc_page_event){
 		.e = e, .prev_unknown = !(flags_to_send(f) & PBFT_MVCC_PREV_KV) && e.kv.version != 1,
 	};
+}
+
+/* Decode the events, and the cursor that may follow them after an empty key. */
+static void decode_events(struct mvcc_poller *f, struct mvcc_reader *r)
+{
+	struct pbft_slice cursor = { "", 0 };
+
+	while (r->left && !r->bad && !f->arena.err) {
+		struct mvcc_reader ahead = *r;
+
+		if (mvcc_get(&ahead, 4)) {
+			decode_event(f, r);
+			continue;
+		}
+		mvcc_get(r, 4);
+		cursor = mvcc_get_bytes(r, r->left);
+		r->bad |= !cursor.len || cursor.len > MVCC_CURSOR_MAX;
+	}
+	f->cursor = mvcc_copy(&f->arena, cursor);
+}
+
+/* Pass over the rest of a large deletion if it lies between the watches, so that they do not wait. */
+static void skip_unwatched(struct mvcc_poller *f)
+{
+	struct mvcc_reader r = { f->cursor.data, f->cursor.len, false };
+	const u32 until = mvcc_get(&r, 4);
+	const struct mvcc_range rest = mvcc_get_range(&r, PBFT_MVCC_LONG_KEY_MAX);
+	struct pbft_mvcc_watch *w;
+
+	if (!mvcc_get_done(&r))
+		return;
+	list_for_each_entry(w, &f->task.m->watches->all, node)
+		if (w->cursor.live && mvcc_overlaps(&w->range, &rest))
+			return;
+	f->skipped = rest;
+	f->cursor.len = 0;
+	f->at.index = until;
 }
 
 /*
@@ -165,6 +216,11 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	struct mvcc_pos end;
 	bool more;
 
+	if (err == PBFT_MVCC_MALFORMED && f->lists && !f->cursor.len) {
+		t->m->watches->list_from = now_ns() + LIST_RETRY;
+		poll_events(f);
+		return;
+	}
 	if (err) {
 		const u64 resume = mvcc_get(r, 8);
 
@@ -180,8 +236,7 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	}
 	end = mvcc_get_pos(r);
 	more = mvcc_get(r, 1);
-	while (r->left && !r->bad && !f->arena.err)
-		decode_event(f, r);
+	decode_events(f, r);
 	if (f->arena.err || r->bad || mvcc_before(end, f->at)) {
 		finish(f, f->arena.err ?: -EBADMSG, 0);
 		return;
@@ -189,7 +244,8 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	f->replies++;
 	f->at = end;
 	t->m->revision = max(t->m->revision, end.rev - !end.index);
-	if (end.index) {
+	skip_unwatched(f);
+	if (is_inside_revision(f)) {
 		poll_events(f);
 		return;
 	}
@@ -225,6 +281,9 @@ void mvcc_poller_start(struct mvcc_poller *f, struct pbft_mvcc *m, u64 now)
 
 	f->state = MVCC_POLLER_READS;
 	f->at = (struct mvcc_pos){ f->after + 1, 0 };
+	f->cursor.len = 0;
+	f->skipped.end.len = 0;
+	f->spoiled = false;
 	f->permissions = m->watches->permissions;
 	f->replies = 0;
 	f->watched = false;

@@ -14,6 +14,13 @@ void mvcc_watch_leave_group(struct pbft_mvcc_watch *w)
 	ws->group.live = !list_empty(&ws->members);
 }
 
+static void spoil_pages(struct mvcc_watches *ws, const struct pbft_mvcc_watch *w)
+{
+	for (struct mvcc_poller *f = ws->poller; f < ws->poller + MVCC_POLLERS; f++)
+		if (f->state != MVCC_POLLER_FREE && f->skipped.end.len)
+			f->spoiled |= mvcc_overlaps(&f->skipped, &w->range);
+}
+
 /* Only a live watch is in the index and in a list, so that the others cost nothing. */
 static void update_live(struct pbft_mvcc_watch *w)
 {
@@ -26,6 +33,7 @@ static void update_live(struct pbft_mvcc_watch *w)
 	if (w->cursor.flags & PBFT_MVCC_PREV_KV)
 		ws->with_prev += live ? 1 : -1;
 	if (live) {
+		spoil_pages(ws, w);
 		pbft_interval_insert(&ws->index, &w->keys);
 		list_add_tail(&w->cursor.node, &ws->cursors);
 		mvcc_watches_reschedule(ws);

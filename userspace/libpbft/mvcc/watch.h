@@ -83,6 +83,11 @@ struct mvcc_poller {
 	/* Replicas answer this poll only once they have reached this revision. */
 	u64 through;
 	struct mvcc_pos at;	/* history position up to which events have arrived */
+	struct pbft_slice cursor;	/* where a large deletion at @at continues, or empty */
+	/* Deleted keys that the page omits, because nobody watched them; the end is empty if none. */
+	struct mvcc_range skipped;
+	bool spoiled;		/* a watch of those keys has appeared, so the page goes to nobody */
+	bool lists;		/* the last poll has had the flag MVCC_LIST_DELETED */
 	u64 permissions;	/* those of the watches when this poller started */
 	u64 sent_at;
 	u32 replies;
@@ -109,6 +114,7 @@ struct mvcc_watches {
 	u64 pause;
 	/* The revision at which a poll has last stopped to wait for the events of a large deletion. */
 	u64 blocked;
+	u64 list_from;			/* until this time, polls omit the flag MVCC_LIST_DELETED */
 	u64 unwatched;			/* consecutive pages that only had events of other keys */
 	/* The watch whose callback is running, and which must not be freed meanwhile. */
 	struct pbft_mvcc_watch *calling;

@@ -52,7 +52,7 @@ bool mvcc_poller_fits(const struct mvcc_poller *f, const struct mvcc_cursor *c)
 {
 	if (f->state == MVCC_POLLER_FREE || (f->state == MVCC_POLLER_HAS_PAGE && c->next >= f->at.rev))
 		return false;
-	return c->live && f->after < c->next && !(c->flags & ~f->flags) &&
+	return !f->spoiled && c->live && f->after < c->next && !(c->flags & ~f->flags) &&
 	       f->permissions == f->task.m->watches->permissions && covers(&f->span.range, &c->span.range);
 }
 

@@ -62,7 +62,7 @@ int mvcc_attached_next(struct mvcc *m, struct mvcc_attached *a, struct pbft_slic
 	return key->len > PBFT_MVCC_LONG_KEY_MAX ? mvcc_damaged(m) : 1;
 }
 
-int mvcc_attached_take(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *buf,
+int mvcc_attached_step(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *buf,
 		       struct pbft_slice *key)
 {
 	struct mvcc_attached a;
@@ -71,6 +71,14 @@ int mvcc_attached_take(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *b
 	if (ret > 0)
 		*from = mvcc_step_past(key, buf);
 	pbft_pairs_end(&a.pairs);
+	return ret;
+}
+
+int mvcc_attached_take(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *buf,
+		       struct pbft_slice *key)
+{
+	const int ret = mvcc_attached_step(m, lease, from, buf, key);
+
 	return ret ? min(ret, 0) : mvcc_damaged(m);
 }
 
@@ -93,10 +101,11 @@ int mvcc_attached_skip(struct mvcc *m, struct mvcc_attached *a, struct pbft_slic
  * Both kinds of record are in key order as far as BEGINNING, so only that much is compared. The scans
  * avoid the records that the ticks have just deleted, over which they would have to step.
  */
-int mvcc_attached_remain(struct mvcc *m, const struct mvcc_range *range)
+int mvcc_attached_remain(struct mvcc *m, const struct mvcc_deletion *d,
+			 const struct mvcc_range *range)
 {
-	const struct pbft_slice from = m->deletion.from;
-	const u64 lease = m->deletion.lease;
+	const struct pbft_slice from = d->from;
+	const u64 lease = d->lease;
 	struct mvcc_key k, done;
 	struct pbft_slice name;
 	MDB_val key, value;

@@ -9,6 +9,9 @@
 #include "mvcc.h"
 
 #define CENSUS_TTL	3000	/* the count is dropped this many ms after its last step */
+#define FLAGS_AT	16	/* the offset of these flags in the record */
+#define COMPLETE	1
+#define UNCOVERED	2
 
 struct census {
 	u64 deadline, keys;
@@ -19,21 +22,31 @@ struct census {
 	struct pbft_slice next;		/* unless @complete, the keys before this are counted */
 };
 
+int mvcc_census_drop(struct mvcc *m)
+{
+	struct mvcc_key k;
+
+	return mvcc_erase(m, mvcc_key(&k, MVCC_CENSUS)) ?: mvcc_erase(m, mvcc_key(&k, MVCC_CORRECTION));
+}
+
 /* Return 0, -ENOENT or a fatal -errno. */
 static int load(struct mvcc *m, struct census *c)
 {
 	struct mvcc_reader r;
 	struct mvcc_key k;
-	int err = mvcc_load_rare(m, MVCC_CENSUS, &r);
+	int err = mvcc_load_rare(m, mvcc_key(&k, MVCC_CENSUS), &r);
 
 	if (err)
 		return err;
+	/* A count from before cluster version 4 includes the keys that a large deletion covers. */
+	if (m->v4 && r.left > FLAGS_AT && !(r.p[FLAGS_AT] & UNCOVERED))
+		return mvcc_census_drop(m) ?: -ENOENT;
 	err = mvcc_load_numbers(m, mvcc_key(&k, MVCC_CORRECTION), &c->correction, 1);
 	if (err && err != -ENOENT)
 		return err;
 	c->deadline = mvcc_get(&r, 8);
 	c->keys = mvcc_get(&r, 8) + c->correction;
-	c->complete = mvcc_get(&r, 1);
+	c->complete = mvcc_get(&r, 1) & COMPLETE;
 	c->range = mvcc_get_range(&r, PBFT_MVCC_LONG_KEY_MAX);
 	c->first = mvcc_get_string(&r);
 	c->next = mvcc_get_string(&r);
@@ -45,21 +58,15 @@ static int store(struct mvcc *m, const struct census *c)
 {
 	u8 record[sizeof(*c) + 4 * MVCC_BOUND_MAX];
 	struct pbft_kv_writer w = { record, sizeof(record), 0 };
+	struct mvcc_key k;
 
 	mvcc_put(&w, c->deadline, 8);
 	mvcc_put(&w, c->keys - c->correction, 8);
-	mvcc_put(&w, c->complete, 1);
+	mvcc_put(&w, (c->complete ? COMPLETE : 0) | (m->v4 ? UNCOVERED : 0), 1);
 	mvcc_put_range(&w, c->range.key, c->range.end);
 	mvcc_put_string(&w, c->first);
 	mvcc_put_string(&w, c->next);
-	return mvcc_store_rare(m, MVCC_CENSUS, &w);
-}
-
-static int erase(struct mvcc *m)
-{
-	struct mvcc_key k;
-
-	return mvcc_erase(m, mvcc_key(&k, MVCC_CENSUS)) ?: mvcc_erase(m, mvcc_key(&k, MVCC_CORRECTION));
+	return mvcc_store_rare(m, mvcc_key(&k, MVCC_CENSUS), &w);
 }
 
 static bool is_of(const struct census *c, const struct mvcc_range *range)
@@ -80,7 +87,7 @@ static int count_some(struct mvcc *m, struct census *c)
 		return ret;
 	while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0 && work < MVCC_PAGE_WORK) {
 		work += w.work;
-		if (v.version && !c->keys++)
+		if ((m->v4 ? mvcc_exists(m, key, &v) : v.version) && !c->keys++)
 			c->first = mvcc_keep(first, key);
 	}
 	if (ret > 0)
@@ -109,11 +116,11 @@ int mvcc_census_take(struct mvcc *m, struct mvcc_range *range, u8 *buf, u64 *key
 
 	if (err || !is_of(&c, range))
 		return err ?: -ENOENT;
-	if (!c.complete || mvcc_is_deleting(m))
+	if (!c.complete || !mvcc_may_defer(m))
 		return MVCC_BUSY;
 	range->key = mvcc_keep(buf, c.first);
 	*keys = c.keys;
-	return erase(m);
+	return mvcc_census_drop(m);
 }
 
 /*
@@ -145,5 +152,5 @@ int mvcc_census_expire(struct mvcc *m)
 
 	if (err || c.deadline > m->meta.clock)
 		return err == -ENOENT ? 0 : err;
-	return erase(m);
+	return mvcc_census_drop(m);
 }

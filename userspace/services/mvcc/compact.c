@@ -26,8 +26,8 @@ void mvcc_release(struct mvcc *m)
 	/* A grace period cannot be measured from a clock that is behind. */
 	if (mvcc_clock_sleeps(m))
 		return;
-	/* Watches wait for the events of a large deletion, so their grace period has not begun. */
-	if (mvcc_is_deleting(m) && meta->releasing > m->deletion.start.rev) {
+	/* Older clients' watches wait for a large deletion, so their grace period has not begun. */
+	if (mvcc_is_deleting(m) && meta->releasing > m->deletion[0].start.rev) {
 		meta->release_at = meta->clock + RELEASE_DELAY;
 		m->meta_changed = true;
 	}

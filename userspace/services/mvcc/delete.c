@@ -99,7 +99,7 @@ int mvcc_delete_range(struct mvcc *m, const struct mvcc_range *range)
 		return delete_counted(m, rest, keys);
 	if (ret == -ENOENT)
 		ret = check_small(m, range);
-	if (ret == MVCC_BUSY && !mvcc_is_deleting(m))
+	if (ret == MVCC_BUSY && mvcc_may_defer(m))
 		m->to_count = range;
 	return ret ?: delete_now(m, rest);
 }

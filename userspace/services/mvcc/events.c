@@ -15,6 +15,8 @@
  * A poll spans several watches, and so may cover keys that the client's role cannot read. Their
  * events are left out. So that no watch misses events unawares, such a poll must name the digest of
  * the permissions under which the client has checked its watches (status.c).
+ *
+ * Ticks take minutes to store the events of a large deletion, so a poll derives them from the keys.
  */
 #include "lease.h"
 
@@ -48,11 +50,23 @@ struct poll {
 	size_t omitted;		/* bytes of values left out, which the client fetches separately */
 	/* The reply was cut short by a limit, so the client should poll again at once. */
 	bool more;
+
+	const struct mvcc_deletion *deletion;	/* the next one whose keys the poll has to list */
+	/* The cursor, unless @until is 0: list the keys of @rest that were deleted from @end to there. */
+	u32 until;
+	struct mvcc_range rest;
 };
 
-static bool overlaps(const struct mvcc_range *a, const struct mvcc_range *b)
+/* Narrow @r to the keys that @to has too, and return whether any are left. @to has an explicit end. */
+static bool intersect(struct mvcc_range *r, const struct mvcc_range *to)
 {
-	return mvcc_contains(a, b->key) || mvcc_contains(b, a->key);
+	if (!r->end.len)
+		return mvcc_contains(to, r->key);
+	if (mvcc_cmp(to->key, r->key) > 0)
+		r->key = to->key;
+	if (mvcc_ends_later(r, to))
+		r->end = to->end;
+	return !mvcc_is_past(r, r->key);
 }
 
 /* Set the parts of @p, whose ends may point into @ends. @digest is 0 if the poll has none. */
@@ -70,11 +84,7 @@ static int find_parts(struct mvcc *m, struct poll *p, u64 digest, u8 (*ends)[MVC
 
 		pbft_mvcc_prefix((struct pbft_slice){ prefix->data, prefix->len }, &r->key, &r->end,
 				 ends[i]);
-		if (mvcc_cmp(p->range.key, r->key) > 0)
-			r->key = p->range.key;
-		if (mvcc_ends_later(r, &p->range))
-			r->end = p->range.end;
-		p->parts += !mvcc_is_past(r, r->key);
+		p->parts += intersect(r, &p->range);
 	}
 	return p->parts ? 0 : mvcc_check_range(m, PBFT_ACCESS_READ, &p->range);
 }
@@ -113,6 +123,91 @@ static int add_event(struct mvcc *m, struct poll *p, const struct mvcc_event *e)
 	return err ?: 1;
 }
 
+/* ---- the keys of a large deletion as its events --------------------------------------------- */
+
+static void begin_listing(struct poll *p)
+{
+	static const struct mvcc_range all_keys = { { "", 0 }, { "", 1 } };
+
+	p->until = p->deletion->end;
+	p->rest = p->deletion->lease ? all_keys : p->deletion->range;
+}
+
+/*
+ * Add the event of @key, whose head is @v, if the deletion includes it. Return like add_event(). The
+ * event is the same whether or not it is stored yet, so it has the deletion's first position.
+ */
+static int add_deleted(struct mvcc *m, struct poll *p, struct pbft_slice key, struct mvcc_version *v)
+{
+	const struct mvcc_deletion *d = mvcc_covering(m, key, v);
+	struct mvcc_event e = { .prev = v->pos };
+	int err;
+
+	if (!d || d->start.rev != p->end.rev) {
+		err = mvcc_rewind(m, v, (struct mvcc_pos){ p->end.rev, p->until });
+		if (err || v->version || mvcc_before(v->pos, p->end))
+			return err ?: 1;
+		m->budget -= min_t(u32, m->budget, MVCC_SEEK);
+		err = mvcc_event(m, v->pos, &e);
+		if (err)
+			return err == -ENOENT ? mvcc_damaged(m) : err;
+	}
+	err = add_event(m, p, &(struct mvcc_event){ .v.pos = p->end, .prev = e.prev, .key = key });
+	p->found |= err > 0;
+	return err;
+}
+
+/* List the deleted keys of @range. Return 1, 0 if the reply is full, or -errno. */
+static int list_range(struct mvcc *m, struct poll *p, const struct mvcc_range *range, u8 *buf)
+{
+	struct mvcc_version v;
+	struct pbft_slice key;
+	struct mvcc_walk w;
+	int more = 0, ret = mvcc_walk_start(m, &w, range) ?: 1;
+
+	while (ret > 0 && (more = mvcc_walk_next(m, &w, &key, &v)) > 0) {
+		ret = !m->budget ? 0 : is_wanted(m, p, key) ? add_deleted(m, p, key, &v) : 1;
+		m->budget -= min(m->budget, w.work);
+	}
+	if (!ret)
+		p->rest.key = mvcc_keep(buf, key);
+	mvcc_walk_end(&w);
+	return more < 0 ? more : ret;
+}
+
+/*
+ * Fill the reply from the cursor. End it after the deletion, or else with an empty key and the next
+ * cursor, which shows only bounds that the client may read.
+ */
+static int list_deleted(struct mvcc *m, struct poll *p)
+{
+	const size_t reserve = 4 + MVCC_CURSOR_MAX;
+	u8 buf[MVCC_BOUND_MAX];
+	int ret = 1;
+
+	p->more = true;
+	m->out->cap -= reserve;
+	for (u32 i = 0; ret > 0 && i < p->parts; i++) {
+		struct mvcc_range range = p->part[i];
+
+		if (intersect(&range, &p->rest))
+			ret = list_range(m, p, &range, buf);
+	}
+	m->out->cap += reserve;
+	if (ret) {
+		p->end.index = p->until;
+		return min(ret, 0);
+	}
+	if (!mvcc_may_key(m, PBFT_ACCESS_READ, p->rest.end))
+		p->rest.end = (struct pbft_slice){ "", 1 };
+	mvcc_put(m->out, 0, 4);
+	mvcc_put(m->out, p->until, 4);
+	mvcc_put_range(m->out, p->rest.key, p->rest.end);
+	return 0;
+}
+
+/* ---- stored events ---------------------------------------------------------------------- */
+
 static int scan_events(struct mvcc *m, struct poll *p)
 {
 	struct mvcc_pos due_end = { 0 };	/* first event after p->revision and p->batch */
@@ -137,6 +232,10 @@ static int scan_events(struct mvcc *m, struct poll *p)
 		}
 		if (!m->budget) {
 			ret = 0;
+		} else if (p->deletion && !mvcc_before(e.v.pos, p->deletion->start)) {
+			if (!p->found)
+				begin_listing(p);
+			ret = 0;
 		} else if (is_wanted(m, p, e.key)) {
 			ret = add_event(m, p, &e);
 			p->found |= ret > 0;
@@ -152,7 +251,7 @@ static int scan_events(struct mvcc *m, struct poll *p)
 		m->budget -= MVCC_STEP;
 	}
 	pbft_pairs_end(&pairs);
-	if (!p->found && due_end.rev)
+	if (!p->found && !p->until && due_end.rev)
 		p->end = due_end;
 	return min(ret, 0);
 }
@@ -210,7 +309,7 @@ static int skip_due_events(struct mvcc *m, struct poll *p)
 
 static int fill_page(struct mvcc *m, struct poll *p)
 {
-	const bool shortcut = !p->from.index && p->from.rev + SHORTCUT_MIN <= p->last;
+	const bool shortcut = !p->from.index && !p->deletion && p->from.rev + SHORTCUT_MIN <= p->last;
 	const int quiet = shortcut ? is_unchanged(m, p) : 0;
 
 	p->end = p->from.rev > p->last ? p->from : (struct mvcc_pos){ p->last + 1, 0 };
@@ -235,17 +334,31 @@ static void wait_for_range(struct mvcc *m, const struct mvcc_range *range)
 	pbft_op_wait(m->op, low.b, low.len, high.b, high.len);
 }
 
-/* Set p->last. The reply ends before a large deletion that may yet write events in its range. */
+/* Return 1 if @d may yet write events that the poll wants, 0 if not, or -errno. */
+static int concerns(struct mvcc *m, const struct poll *p, const struct mvcc_deletion *d)
+{
+	int ret = 0;
+
+	if (p->flags & MVCC_LIST_DELETED && d->start.rev == p->from.rev && p->from.index >= d->end)
+		return 0;
+	for (u32 i = 0; !ret && d->start.rev >= p->from.rev && i < p->parts; i++)
+		ret = d->lease ? mvcc_attached_remain(m, d, &p->part[i]) :
+				 mvcc_overlaps(&p->part[i], &d->range);
+	return ret;
+}
+
+/* Set p->last. The reply lists the first large deletion that concerns it, or else ends before that. */
 static int find_last(struct mvcc *m, struct poll *p)
 {
-	const struct mvcc_deletion *d = &m->deletion;
-	int waits = 0;
+	const struct mvcc_deletion *d = m->deletion;
+	int ret = 0;
 
-	for (u32 i = 0; !waits && d->start.rev >= p->from.rev && i < p->parts; i++)
-		waits = d->lease ? mvcc_attached_remain(m, &p->part[i]) :
-			overlaps(&p->part[i], &d->range);
-	p->last = waits ? d->start.rev - 1 : m->revision;
-	return min(waits, 0);
+	while (d < m->deletion + m->deletions && !(ret = concerns(m, p, d)))
+		d++;
+	if (ret && p->flags & MVCC_LIST_DELETED && !mvcc_before(d->start, p->from))
+		p->deletion = d;
+	p->last = ret && !p->deletion ? d->start.rev - 1 : m->revision;
+	return min(ret, 0);
 }
 
 static void wait_for_events(struct mvcc *m, const struct poll *p)
@@ -278,6 +391,25 @@ static int check_start(struct mvcc *m, const struct poll *p, u64 *resume)
 	       mvcc_check_skipped(m, p->from.rev - 1, resume);
 }
 
+static bool decode_poll(const struct mvcc *m, struct mvcc_reader *r, struct poll *p, u64 *digest)
+{
+	const u32 known = PBFT_MVCC_PREV_KV | MVCC_NO_WAIT | (m->v4 ? MVCC_LIST_DELETED : 0);
+
+	p->flags = mvcc_get(r, 1);
+	p->from = mvcc_get_pos(r);
+	p->revision = mvcc_get(r, 8);
+	p->batch = mvcc_get(r, 8);
+	p->range = mvcc_get_range(r, PBFT_MVCC_KEY_MAX);
+	*digest = m->v3 && r->left ? mvcc_get(r, 8) : 0;
+	if (p->flags & MVCC_LIST_DELETED && r->left) {
+		p->end = p->from;
+		p->until = mvcc_get(r, 4);
+		p->rest = mvcc_get_range(r, PBFT_MVCC_LONG_KEY_MAX);
+		r->bad |= p->until <= p->from.index || !p->rest.end.len;
+	}
+	return mvcc_get_done(r) && p->from.rev && !(p->flags & ~known);
+}
+
 int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 {
 	const size_t start = m->out->len;
@@ -285,17 +417,8 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 	u8 ends[PBFT_ROLE_PREFIXES_MAX][MVCC_SHORT_BOUND_MAX];
 	struct poll p = { 0 };
 	u64 digest, resume;
-	int ret;
+	int ret = decode_poll(m, r, &p, &digest) ? find_parts(m, &p, digest, ends) : PBFT_MVCC_MALFORMED;
 
-	p.flags = mvcc_get(r, 1);
-	p.from = mvcc_get_pos(r);
-	p.revision = mvcc_get(r, 8);
-	p.batch = mvcc_get(r, 8);
-	p.range = mvcc_get_range(r, PBFT_MVCC_KEY_MAX);
-	digest = m->v3 && r->left ? mvcc_get(r, 8) : 0;
-	if (!mvcc_get_done(r) || !p.from.rev || p.flags & ~(PBFT_MVCC_PREV_KV | MVCC_NO_WAIT))
-		return PBFT_MVCC_MALFORMED;
-	ret = find_parts(m, &p, digest, ends);
 	if (ret)
 		return ret;
 	op->immutable = true;
@@ -311,7 +434,9 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 	if (ret)
 		return ret;
 	m->out->len += 13;
-	ret = fill_page(m, &p);
+	ret = p.until ? 0 : fill_page(m, &p);
+	if (!ret && p.until)
+		ret = list_deleted(m, &p);
 	mvcc_patch(m->out, start, p.end.rev, 8);
 	mvcc_patch(m->out, start + 8, p.end.index, 4);
 	mvcc_patch(m->out, start + 12, p.more, 1);

@@ -257,6 +257,7 @@ static int store_version(struct mvcc *m, struct pbft_slice key, const struct mvc
 {
 	u8 head[12 + METADATA_SIZE];
 	struct pbft_kv_writer w = { head, sizeof(head), 0 };
+	bool existed;
 	int err;
 
 	mvcc_put_pos(&w, v->pos);
@@ -266,7 +267,10 @@ static int store_version(struct mvcc *m, struct pbft_slice key, const struct mvc
 	if (err)
 		return err;
 	mvcc_offer_write(m, key, v, value);
-	if (m->v3 && !old->version != !v->version)
+	m->events++;
+	/* From cluster version 4 on, a count leaves out the keys that a large deletion covers. */
+	existed = m->v4 ? mvcc_exists(m, key, old) : old->version;
+	if (m->v3 && existed != !!v->version)
 		err = mvcc_census_note(m, key, v->version);
 	return err ?: mvcc_lease_move(m, key, old->lease, v->lease);
 }
@@ -286,9 +290,9 @@ int mvcc_append(struct mvcc *m, struct pbft_slice key, const struct mvcc_version
 	return store_version(m, key, old, &v, value, m->op->st->head.seq + 1);
 }
 
-int mvcc_append_deferred(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old)
+int mvcc_append_deferred(struct mvcc *m, struct mvcc_deletion *d, struct pbft_slice key,
+			 const struct mvcc_version *old)
 {
-	struct mvcc_deletion *d = &m->deletion;
 	const struct mvcc_version v = { .pos = { d->start.rev, d->next++ }, .depth = old->depth + 1 };
 
 	mvcc_count_work(m, MVCC_DELETE + mvcc_key_work(key.len));

@@ -48,7 +48,10 @@ int mvcc_lease_find(struct mvcc *m, u64 id, struct mvcc_lease *l)
 /* Are the keys of the ended lease @id still being deleted? Its id is not free until then. */
 static bool is_ending(const struct mvcc *m, u64 id)
 {
-	return mvcc_is_deleting(m) && id && m->deletion.lease == id;
+	for (u32 i = 0; id && i < m->deletions; i++)
+		if (m->deletion[i].lease == id)
+			return true;
+	return false;
 }
 
 /* ---- attached keys ------------------------------------------------------------------ */
@@ -193,12 +196,18 @@ static int delete_keys(struct mvcc *m, u64 id, u64 count)
 	return err;
 }
 
+/*
+ * Another large deletion may cover any number of the keys. The search for one that remains would be
+ * unbounded, so the revision then begins with an event of the empty key, which nobody sees.
+ */
 static int defer_keys(struct mvcc *m, u64 id, u64 count)
 {
 	struct pbft_slice from = { "", 0 }, first;
 	const struct mvcc_range none = { from, from };
 	u8 buf[MVCC_BOUND_MAX];
 
+	if (mvcc_is_deleting(m))
+		return mvcc_deletion_begin(m, &none, id, count + 1, from);
 	return mvcc_attached_take(m, id, &from, buf, &first) ?:
 	       mvcc_deletion_begin(m, &none, id, count, first);
 }
@@ -206,9 +215,10 @@ static int defer_keys(struct mvcc *m, u64 id, u64 count)
 /* The deletion of each key may rewrite the record of another large deletion, with its bounds. */
 static u64 work_at_once(const struct mvcc *m, const struct mvcc_lease *l)
 {
-	const struct mvcc_deletion *d = &m->deletion;
-	const u32 bounds = mvcc_is_deleting(m) ? d->range.key.len + d->range.end.len + d->from.len : 0;
+	size_t bounds = 0;
 
+	for (const struct mvcc_deletion *d = m->deletion; d < m->deletion + m->deletions; d++)
+		bounds = max(bounds, d->range.key.len + d->range.end.len + d->from.len);
 	return l->keys * (MVCC_DELETE + bounds / MVCC_RARE_BYTES) + l->key_work;
 }
 
@@ -225,14 +235,14 @@ static u32 work_to_end(const struct mvcc *m, const struct mvcc_lease *l)
 
 /*
  * Delete the lease @id and all its keys, as a single revision. A large lease has to wait while
- * another large deletion is unfinished.
+ * no further large deletion can begin.
  */
 static int end_lease(struct mvcc *m, u64 id, const struct mvcc_lease *l)
 {
 	struct mvcc_key k;
 	int err;
 
-	if (is_large(m, l) && mvcc_is_deleting(m))
+	if (is_large(m, l) && !mvcc_may_defer(m))
 		return MVCC_BUSY;
 	err = mvcc_erase(m, mvcc_lease_key(&k, MVCC_LEASE, id)) ?: mvcc_erase(m, deadline_key(&k, id, l)) ?:
 	      is_large(m, l) ? defer_keys(m, id, l->keys) : delete_keys(m, id, l->keys);

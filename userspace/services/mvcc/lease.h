@@ -48,12 +48,16 @@ struct mvcc_attached {
 int mvcc_attached_start(struct mvcc *m, struct mvcc_attached *a, u64 lease, struct pbft_slice from);
 /* Return 1 with a key, 0 at the end, or -errno. */
 int mvcc_attached_next(struct mvcc *m, struct mvcc_attached *a, struct pbft_slice *key);
-/* Get the next key, which must exist, and advance *@from with mvcc_step_past(). */
+/* Get the next key like that, without an iterator, and advance *@from with mvcc_step_past(). */
+int mvcc_attached_step(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *buf,
+		       struct pbft_slice *key);
+/* The same for a key that must exist. Return 0 or -errno. */
 int mvcc_attached_take(struct mvcc *m, u64 lease, struct pbft_slice *from, u8 *buf,
 		       struct pbft_slice *key);
 /* Pass over the following keys that share @prefix with the last one, as far as that is cheap. */
 int mvcc_attached_skip(struct mvcc *m, struct mvcc_attached *a, struct pbft_slice prefix);
-/* Return 1 if the lease of m->deletion may still have a key in @range, 0 if not, or -errno. */
-int mvcc_attached_remain(struct mvcc *m, const struct mvcc_range *range);
+/* Return 1 if the lease of @d may still have a key in @range, 0 if not, or -errno. */
+int mvcc_attached_remain(struct mvcc *m, const struct mvcc_deletion *d,
+			 const struct mvcc_range *range);
 
 #endif /* PBFT_SERVICES_MVCC_LEASE_H */

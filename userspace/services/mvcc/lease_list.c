@@ -11,6 +11,8 @@ struct page {
 	size_t start;
 	int refusal;		/* why the page has ended early, unless it is merely full */
 	u32 covered;
+	struct pbft_slice passed;	/* the last covered key, in @buf */
+	u8 buf[MVCC_BOUND_MAX];
 };
 
 static struct page begin_page(struct mvcc *m)
@@ -42,16 +44,25 @@ static int end_page(struct mvcc *m, const struct page *p, int more)
 	return more && m->out->len == p->start + 1 ? p->refusal : 0;
 }
 
+static bool is_in_deleted_range(const struct mvcc *m, struct pbft_slice key)
+{
+	for (const struct mvcc_deletion *d = m->deletion; d < m->deletion + m->deletions; d++)
+		if (!d->lease && mvcc_contains(&d->range, key))
+			return true;
+	return false;
+}
+
 static bool is_covered(struct mvcc *m, struct page *p, struct pbft_slice key)
 {
 	struct mvcc_version v;
 
-	if (!mvcc_is_deleting(m) || m->deletion.lease || !mvcc_contains(&m->deletion.range, key))
+	if (!is_in_deleted_range(m, key))
 		return false;
 	mvcc_count_work(m, MVCC_SEEK);
 	p->refusal = mvcc_head(m, key, &v);
-	if (p->refusal || !mvcc_is_covered(m, key, &v))
+	if (p->refusal || !mvcc_covering(m, key, &v))
 		return false;
+	p->passed = mvcc_keep(p->buf, key);
 	if (++p->covered == COVERED_MAX)
 		p->refusal = MVCC_BUSY;
 	return true;
@@ -70,7 +81,11 @@ static int write_keys(struct mvcc *m, u64 id, struct pbft_slice from)
 		if (mvcc_may_key(m, PBFT_ACCESS_READ, key) && !is_covered(m, &p, key))
 			mvcc_put_string(m->out, key);
 	pbft_pairs_end(&a.pairs);
-	return end_page(m, &p, ret);
+	ret = end_page(m, &p, ret);
+	/* The client may continue after this key. An older one ignores it, and starts over. */
+	if (ret == MVCC_BUSY && p.covered && m->v4)
+		mvcc_put_string(m->out, p.passed);
+	return ret;
 }
 
 /*

@@ -36,7 +36,8 @@ enum mvcc_record {
 	MVCC_CORRECTION = 'O',	/* what writes have added to the count in MVCC_CENSUS */
 	MVCC_UPLOAD_PIECE = 'P',	/* followed by client id, upload slot and piece number */
 	MVCC_CENSUS = 'Q',	/* the range whose keys are being counted for a large deletion */
-	MVCC_DELETION = 'R',	/* the large deletion whose events are still being written */
+	/* an unfinished large deletion; except for the oldest, followed by its place in the queue */
+	MVCC_DELETION = 'R',
 	MVCC_TICKS = 'T',
 	/* followed by client id and upload slot; describes a request sent in pieces */
 	MVCC_UPLOAD = 'U',
@@ -74,9 +75,11 @@ struct mvcc_meta {
 	u64 phase, since, since_agreed;
 };
 
+#define MVCC_DELETIONS	8	/* so many large deletions can be unfinished; one before version 4 */
+
 /* A large deletion whose events are still being written (large_deletion.c). */
 struct mvcc_deletion {
-	struct mvcc_pos start;	/* of its first event; the revision is 0 if there is no deletion */
+	struct mvcc_pos start;	/* of its first event */
 	u32 next, end;		/* the indexes in that revision that its remaining events get */
 	u64 batch;
 	u64 lease;		/* if not 0, the keys of this lease take the place of @range */
@@ -108,7 +111,10 @@ struct mvcc {
 	u32 deleted;		/* keys deleted by the current request */
 	bool deleted_many;	/* the current request has made its one large deletion */
 	const struct mvcc_range *to_count;	/* it was refused until this range is counted */
-	struct mvcc_deletion deletion;	/* last, because it is too large to clear each time */
+	u32 events;		/* written by this operation */
+	u32 deletions;
+	/* The oldest comes first. They are too large to clear each time, so they end the struct. */
+	struct mvcc_deletion deletion[MVCC_DELETIONS];
 };
 
 /* Does the lease clock sleep? It may then be up to PBFT_SLEEP_MAX behind. */
@@ -152,9 +158,9 @@ int mvcc_load(struct mvcc *m, const struct mvcc_key *k, MDB_val *value);
 int mvcc_store(struct mvcc *m, const struct mvcc_key *k, const void *value, u32 len);
 /* Delete the record with the key @k. A missing record is not an error. */
 int mvcc_erase(struct mvcc *m, const struct mvcc_key *k);
-/* For the one record of @type, which rarely exists. Its change invalidates no cached read. */
-int mvcc_load_rare(struct mvcc *m, enum mvcc_record type, struct mvcc_reader *r);
-int mvcc_store_rare(struct mvcc *m, enum mvcc_record type, const struct pbft_kv_writer *w);
+/* For a record that rarely exists. Its change invalidates no cached read. */
+int mvcc_load_rare(struct mvcc *m, const struct mvcc_key *k, struct mvcc_reader *r);
+int mvcc_store_rare(struct mvcc *m, const struct mvcc_key *k, const struct pbft_kv_writer *w);
 /* Like mvcc_load() and mvcc_store(), for a record of @count numbers. */
 int mvcc_load_numbers(struct mvcc *m, const struct mvcc_key *k, u64 *number, u32 count);
 int mvcc_store_numbers(struct mvcc *m, const struct mvcc_key *k, const u64 *number, u32 count);
@@ -257,8 +263,9 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
  */
 int mvcc_append(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
 		const struct pbft_slice *value, u64 lease);
-/* Like mvcc_append(), for the next event of m->deletion. */
-int mvcc_append_deferred(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old);
+/* Like mvcc_append(), for the next event of @d. */
+int mvcc_append_deferred(struct mvcc *m, struct mvcc_deletion *d, struct pbft_slice key,
+			 const struct mvcc_version *old);
 /* Complete the current revision. Do nothing if no event was appended since the last call. */
 void mvcc_commit(struct mvcc *m);
 /* Return the current revision. It includes writes that still await mvcc_commit(). */
@@ -317,32 +324,43 @@ int mvcc_census_take(struct mvcc *m, struct mvcc_range *range, u8 *buf, u64 *key
 /* Call this when @key has been created or deleted. */
 int mvcc_census_note(struct mvcc *m, struct pbft_slice key, bool created);
 int mvcc_census_expire(struct mvcc *m);
+int mvcc_census_drop(struct mvcc *m);
 
 static inline bool mvcc_is_deleting(const struct mvcc *m)
 {
-	return m->deletion.start.rev;
+	return m->deletions;
 }
 
-/* Has m->deletion deleted @key, whose head is @v, without having written the event yet? */
-static inline bool mvcc_is_covered(const struct mvcc *m, struct pbft_slice key,
-				   const struct mvcc_version *v)
+/* Can another large deletion begin? */
+static inline bool mvcc_may_defer(const struct mvcc *m)
 {
-	const struct mvcc_deletion *d = &m->deletion;
-
-	return mvcc_is_deleting(m) && v->version && mvcc_before(v->pos, d->start) &&
-	       (d->lease ? v->lease == d->lease : mvcc_contains(&d->range, key));
+	return m->deletions < (m->v4 ? MVCC_DELETIONS : 1);
 }
 
-static inline bool mvcc_exists(const struct mvcc *m, struct pbft_slice key,
-			       const struct mvcc_version *v)
+/*
+ * Return the large deletion that has deleted @key, whose head is @v, without having written the event
+ * yet, or NULL. Of several that match, that is the oldest.
+ */
+static inline struct mvcc_deletion *mvcc_covering(struct mvcc *m, struct pbft_slice key,
+						  const struct mvcc_version *v)
 {
-	return v->version && !mvcc_is_covered(m, key, v);
+	for (struct mvcc_deletion *d = m->deletion; v->version && d < m->deletion + m->deletions; d++)
+		if (mvcc_before(v->pos, d->start) &&
+		    (d->lease ? v->lease == d->lease : mvcc_contains(&d->range, key)))
+			return d;
+	return NULL;
+}
+
+static inline bool mvcc_exists(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *v)
+{
+	return v->version && !mvcc_covering(m, key, v);
 }
 
 int mvcc_deletion_load(struct mvcc *m);
 /*
  * Delete the @count keys of @range, or if @lease is not 0, those of that lease. The first of them is
- * @first. No other large deletion may be unfinished.
+ * @first. For a lease, @first may be the empty key, and @count is then an upper bound that includes it.
+ * Call this only if mvcc_may_defer().
  */
 int mvcc_deletion_begin(struct mvcc *m, const struct mvcc_range *range, u64 lease, u32 count,
 			struct pbft_slice first);
@@ -479,8 +497,8 @@ void mvcc_release(struct mvcc *m);
 int mvcc_compact_full_store(struct mvcc *m);
 int mvcc_purge(struct mvcc *m, u32 events);
 /*
- * Purge compacted events in proportion to the revisions written since revision @before, so that
- * purging keeps pace with writing.
+ * Purge compacted events in proportion to what the operation has written since revision @before, so
+ * that purging keeps pace with writing.
  */
 int mvcc_purge_after(struct mvcc *m, u64 before);
 bool mvcc_has_history_to_purge(const struct mvcc *m);

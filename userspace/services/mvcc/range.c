@@ -47,13 +47,14 @@ struct page {
 static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct mvcc_version *v)
 {
 	const size_t size = MVCC_VERSION_SIZE + key.len, space = p->end - m->out->len;
+	const struct mvcc_deletion *d = mvcc_covering(m, key, v);
 	bool with_value = !(p->q->flags & PBFT_MVCC_KEYS_ONLY);
 	int err;
 
 	if (!m->budget)
 		return 0;
 	m->budget -= min(m->budget, p->walk->work);
-	if (mvcc_is_covered(m, key, v) && mvcc_before(m->deletion.start, p->q->at))
+	if (d && mvcc_before(d->start, p->q->at))
 		return 1;
 	err = mvcc_rewind(m, v, p->q->at);
 	if (err || !v->version)

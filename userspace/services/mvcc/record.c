@@ -71,24 +71,23 @@ int mvcc_erase(struct mvcc *m, const struct mvcc_key *k)
 	return ret == -ENOENT ? 0 : min(ret, 0);
 }
 
-int mvcc_load_rare(struct mvcc *m, enum mvcc_record type, struct mvcc_reader *r)
+int mvcc_load_rare(struct mvcc *m, const struct mvcc_key *k, struct mvcc_reader *r)
 {
 	MDB_val v = { 0 };
-	const int err = pbft_wcache_get_rare(m->op->st, &(MDB_val){ 1, &(u8){ type } }, &v);
+	const int err = pbft_wcache_get_rare(m->op->st, &(MDB_val){ k->len, (void *)k->b }, &v);
 
 	*r = (struct mvcc_reader){ v.mv_data, v.mv_size, false };
 	return err;
 }
 
 /* Long bounds make the record large, and a request may rewrite it for each of its keys. */
-int mvcc_store_rare(struct mvcc *m, enum mvcc_record type, const struct pbft_kv_writer *w)
+int mvcc_store_rare(struct mvcc *m, const struct mvcc_key *k, const struct pbft_kv_writer *w)
 {
 	const u32 work = w->len / MVCC_RARE_BYTES;
-	struct mvcc_key k;
 
 	m->work += work;
 	mvcc_count_work(m, work);
-	return mvcc_store(m, mvcc_key(&k, type), w->out, w->len);
+	return mvcc_store(m, k, w->out, w->len);
 }
 
 /* Missing numbers are zero, so that a later release can append numbers to a record. */
