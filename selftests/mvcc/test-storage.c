@@ -73,9 +73,53 @@ static void lookups(void)
 	direct_close();
 }
 
+/* Write @rounds transactions that put the same @keys keys, with values of @size bytes. */
+static void write_rounds(u32 rounds, u32 keys, u32 size)
+{
+	static u8 key[PBFT_MVCC_LIST_MAX], value[1 << 20];
+	struct pbft_mvcc_request put[PBFT_MVCC_LIST_MAX];
+
+	for (u32 i = 0; i < keys; i++) {
+		key[i] = i;
+		put[i] = (struct pbft_mvcc_request){
+			PBFT_MVCC_PUT, .key = { key + i, 1 }, .value = { value, size },
+		};
+	}
+	while (rounds--)
+		CALL(PBFT_MVCC_TXN, .success = put, .n_success = keys);
+}
+
+/* Does the history grow through such writes, while there is enough to purge and nobody ticks? */
+static bool outruns_purging(u32 version, u32 keys, u32 size)
+{
+	struct mvcc m;
+	u32 events;
+
+	open_version(version);
+	direct.ticking = false;
+	write_rounds(48, keys, size);
+	CALL(PBFT_MVCC_COMPACT, .revision = direct_revision());
+	for (u32 i = 0; !mvcc_begin(&m, &(struct pbft_op){ .st = direct.st }) && !m.meta.released; i++)
+		direct_tick(i % 4, U64_MAX);
+	events = direct_records(MVCC_EVENT);
+	write_rounds(32, keys, size);
+	events = direct_records(MVCC_EVENT) - min(events, direct_records(MVCC_EVENT));
+	direct_close();
+	return events;
+}
+
+static void purging(void)
+{
+	ok(outruns_purging(3, 128, 10) && !outruns_purging(4, 128, 10),
+	   "from cluster version 4 on, purging keeps up with large transactions");
+	ok(outruns_purging(3, 1, 1 << 19) && !outruns_purging(4, 1, 1 << 19),
+	   "it keeps up with large values too");
+}
+
 int main(void)
 {
 	pages();
 	lookups();
+	purging();
 	return done_testing();
 }

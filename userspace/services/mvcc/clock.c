@@ -16,7 +16,7 @@
 #include "core/base/quorum.h"
 #include "mvcc.h"
 
-#define PURGE_EVENTS	512	/* max. compacted events to purge per update of the lease clock */
+#define PURGE_EVENTS	512	/* a tick purges so many events more than it writes */
 #define AWAKE_MIN	1000	/* the clock runs for this many ms between two sleeps */
 #define SLEEP_MIN	30000	/* it sleeps only if no lease is due within this many ms */
 
@@ -142,7 +142,7 @@ int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick)
 		op->st->apply->batch_ticked = true;
 		err = err ?: mvcc_expire_leases(&m) ?: mvcc_expire_uploads(&m) ?:
 		      mvcc_census_expire(&m) ?: mvcc_compact_full_store(&m) ?:
-		      mvcc_purge(&m, PURGE_EVENTS);
+		      mvcc_purge(&m, PURGE_EVENTS + (m.v4 ? m.events : 0));
 	}
 	return err ?: (m.v4 ? end_tick(&m) : 0) ?: mvcc_end(&m);
 }

@@ -157,16 +157,24 @@ int mvcc_purge(struct mvcc *m, u32 events)
 	return err;
 }
 
-/* Purge only at every PURGE_EVERY-th revision, because each purge rewrites the metadata record. */
+/*
+ * Purge only at every PURGE_EVERY-th revision, because each purge rewrites the metadata record. That
+ * keeps up with small revisions of one event. From cluster version 4 on, each further event purges
+ * one more. A large write always purges, because PURGE_BYTES would not suffice for several of them.
+ */
 int mvcc_purge_after(struct mvcc *m, u64 before)
 {
 	const u64 steps = m->revision / PURGE_EVERY - before / PURGE_EVERY;
 	const u64 written = m->op->written;
+	u32 events = min_t(u64, steps, MVCC_PACK_MAX / PURGE_EVERY) * 2 * PURGE_EVERY;
 	int err;
 
-	if (!steps || !pbft_budget_may_clean(pbft_op_budget(m->op)))
+	if (m->v4 && m->events)
+		events += m->events - min_t(u64, m->events, m->revision - before) +
+			  (written > PURGE_BYTES / (2 * PURGE_EVERY) ? 2 * PURGE_EVERY : 0);
+	if (!events || !pbft_budget_may_clean(pbft_op_budget(m->op)))
 		return 0;
-	err = mvcc_purge(m, min_t(u64, steps, MVCC_PACK_MAX / PURGE_EVERY) * 2 * PURGE_EVERY);
+	err = mvcc_purge(m, events);
 	pbft_op_cleaned(m->op, written);
 	return err;
 }
