@@ -360,9 +360,10 @@ static int check_next(struct pbft_scrub_pass *p)
 	return 0;
 }
 
-bool pbft_scrub_step(struct pbft_scrub_pass *p, u64 until)
+bool pbft_scrub_step(struct pbft_scrub_pass *p, u64 ns)
 {
 	int err = open_state(p);
+	const u64 until = now_ns() + ns;
 
 	while (!err && p->walk.table < PBFT_SCRUB_TABLES) {
 		err = check_next(p);

@@ -88,10 +88,10 @@ struct pbft_scrub_pass {
 /* Prepare a pass over the database of @st, which must outlive it. Return NULL without memory. */
 struct pbft_scrub_pass *pbft_scrub_begin(const struct pbft_store *st);
 /*
- * Check at least one page, and go on until the time @until. Nothing is written, and no transaction
+ * Check at least one page, and go on for @ns nanoseconds. Nothing is written, and no transaction
  * stays open. Return false if the pass is complete.
  */
-bool pbft_scrub_step(struct pbft_scrub_pass *p, u64 until);
+bool pbft_scrub_step(struct pbft_scrub_pass *p, u64 ns);
 void pbft_scrub_end(struct pbft_scrub_pass *p);	/* @p may be NULL */
 
 /**

@@ -42,7 +42,7 @@ static int step(void *arg)
 
 	/* In Linux, each thread has its own nice value. */
 	setpriority(PRIO_PROCESS, gettid(), getpriority(PRIO_PROCESS, getpid()) + NICE);
-	more = pbft_scrub_step(s->pass, start + STEP);
+	more = pbft_scrub_step(s->pass, STEP);
 	s->took = now_ns() - start;
 	return more;
 }
