@@ -28,10 +28,11 @@ from torturelib.common import python_files              # noqa: E402
 MB = 10**6
 RETAIN = 15             # seconds of history
 MEAN_VALUE = 2100       # bytes
-LEAST_GROWTH = 2 * MB   # smaller steps come from the allocators
+# Less growth is no sign of a leak. A daemon's caches take up to 8 MB, and fill slowly at a low rate.
+LEAST_GROWTH = {"memory": 8 * MB, "files": 2 * MB, "state": MB}
 VOTES_WITHIN = 30       # the target for a replica that was stopped, in seconds
 PATIENCE = 900          # seconds after which a step counts as stuck
-SAMPLE_EVERY, PRINT_EVERY = 2, 30       # seconds
+SAMPLE_EVERY, PRINT_EVERY = 3, 30       # seconds
 # Emulated machines are slow, and their journals are in memory.
 SLOW = ["--set=Timeout=4s", "--set=Window=32", "--set=CheckpointInterval=16"]
 
@@ -56,7 +57,8 @@ class Soak:
         self.cluster.options = lambda i: ["--journal-size=32M"] * options.kernel
         self.running = {0, 1, 2, 3}
         self.samples: list[Sample] = []
-        self.printed = self.view_changes = 0
+        self.printed = 0
+        self.views: dict[int, int] = {}     # the highest view of each epoch
         self.logs = ""          # of the daemons that have ended
 
     # ---- observing
@@ -82,10 +84,13 @@ class Soak:
         for i in sorted(self.running):
             with suppress(Failed):
                 found[i] = self.cluster.status(i)
+                epoch = found[i]["config"]["epoch"]
+                self.views[epoch] = max(self.views.get(epoch, 0), found[i]["view"])
         return found
 
-    def view(self) -> int:
-        return int(max((status["view"] for status in self.statuses().values()), default=0))
+    def view_changes(self) -> int:
+        self.statuses()
+        return sum(self.views.values())
 
     def sample(self) -> None:
         cluster, new = self.cluster, Sample(self.now(), {}, {}, {})
@@ -134,16 +139,13 @@ class Soak:
     @contextmanager
     def phase(self, name: str) -> Iterator[list[str]]:
         """Report a part of the run, with the notes that it adds to the list."""
-        first, view, notes = len(self.seconds()), self.view(), list[str]()
+        first, changes, notes = len(self.seconds()), self.view_changes(), list[str]()
         yield notes
         self.pause(3)
         seconds = self.seconds()[first:] or [[0, 0]]
-        # A new epoch begins with view 0.
-        changes = max(self.view() - view, 0)
-        self.view_changes += changes
         notes += [f"{sum(second[0] for second in seconds) / len(seconds):.0f} writes a second",
                   f"longest wait {max(second[1] for second in seconds)} ms",
-                  f"{changes} view changes"]
+                  f"{self.view_changes() - changes} view changes"]
         self.report(True, f"{name}: {', '.join(notes)}")
 
     # ---- disturbing
@@ -211,15 +213,15 @@ class Soak:
     # ---- judging
 
     def check_growth(self, since: float) -> None:
-        """Compare the peaks of the two halves of the undisturbed time. A leak of the values that
-        are written, or history that is not purged, would add four times what is allowed.
+        """Compare the peaks of the two halves of the undisturbed time. A leak of values, or history
+        that is not purged, would add all that is written in one half.
         """
         middle = (since + self.now()) / 2
         halves = [[s for s in self.samples if since <= s.at and (s.at > middle) == late]
                   for late in (False, True)]
-        allowed = max(self.options.rate * MEAN_VALUE * (middle - since) / 4, LEAST_GROWTH)
-        for kind in Sample._fields[1:]:
-            growth = {}
+        written = self.options.rate * MEAN_VALUE * (middle - since)
+        for kind, least in LEAST_GROWTH.items():
+            allowed, growth = max(written / 4, least), {}
             for name in {name: 0 for s in halves[1] for name in getattr(s, kind)}:
                 early, late = (max(getattr(s, kind).get(name, 0) for s in half) for half in halves)
                 growth[name] = late - early
@@ -235,9 +237,8 @@ class Soak:
                       options.seed)
         took = self.wait("the store is filled", lambda: bool(self.seconds()),
                          PATIENCE + options.size)
-        self.view_changes = self.view()
         self.report(True, f"the store is filled with {options.size} MB in {took:.0f} s, with "
-                          f"{self.view_changes} view changes")
+                          f"{self.view_changes()} view changes")
         for i in range(4):
             self.wait(f"machine {i} votes", lambda: self.votes(i))
         loaded = self.now()
@@ -256,7 +257,7 @@ class Soak:
         self.logs += "".join(self.log(f"log-{i}") for i in self.running)
         self.report("damage" not in self.logs, "no replica has found damage in its database")
         print(f"# longest wait {max(second[1] for second in self.seconds())} ms, "
-              f"{self.view_changes} view changes, {self.now():.0f} s in all")
+              f"{self.view_changes()} view changes, {self.now():.0f} s in all")
 
     def print_logs(self) -> None:
         for name in self.cluster.processes:
