@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
 """The parts of targets.py that measure what the store of pbftctl init reads, writes and computes.
 
-Each compares with etcd, with the release RELEASE, or with itself. KEYS, DELETED and IDLE_SECONDS
-shorten them.
+Each compares with etcd, with the release RELEASE, or with itself. KEYS, STATE_MB, DELETED and
+IDLE_SECONDS shorten them.
 """
 import json
 import os
@@ -23,6 +23,8 @@ KEYS = int(os.environ.get("KEYS", "1000000"))
 DELETED = int(os.environ.get("DELETED", "200000"))
 # An idle replica takes a checkpoint about once a minute.
 IDLE_SECONDS = int(os.environ.get("IDLE_SECONDS", "130"))
+STATE_MB = int(os.environ.get("STATE_MB", "1000"))
+VALUE, MISSED = 1900, 18000     # bytes; a minute of make soak
 SECONDS = 4     # of one round; several times the retention
 CLIENTS = 64
 
@@ -117,6 +119,29 @@ def restart() -> Iterator[str]:
                   *in_turns(partial(cost, True), partial(cost, False)), 2, aim=4)
 
 
+def catch_up() -> Iterator[str]:
+    def fetch(cluster: Joined, keys: int) -> float:
+        cluster.kill(3)
+        puts(cluster, 1, "-d", 4, "--key-space", keys, "--value-size", VALUE, "--ops", MISSED)
+        began, last = time.monotonic(), cluster.status(0)["last_exec"]
+        cluster.start(3)
+        cluster.wait_logged("log-3", "ready")
+        cluster.pbftctl("wait", cluster.name(3), "--synced", "--seq", last)
+        return time.monotonic() - began
+
+    yield "## Catching up\n"
+    yield from table(f"{STATE_MB} MB", f"{STATE_MB // 5} MB")
+    with ExitStack() as stack:
+        rounds = []
+        for keys in STATE_MB * 10**6 // VALUE, STATE_MB * 10**6 // VALUE // 5:
+            cluster = start(stack, OUT, retain="1h")
+            puts(cluster, 1, "-d", 64, "--key-space", keys, "--value-size", VALUE, "--sequential",
+                 "--ops", keys)
+            rounds.append(partial(fetch, cluster, keys))
+        yield row(f"from the start until {MISSED:,} missed writes are there, s",
+                  *in_turns(*rounds), 2, aim=2)
+
+
 def database() -> Iterator[str]:
     def per_put(cluster: Joined) -> float:
         def total() -> int:
@@ -207,4 +232,4 @@ def idle() -> Iterator[str]:
                   aim=0.05)
 
 
-PARTS = restart, database, processor, kubernetes, deletion, idle
+PARTS = restart, catch_up, database, processor, kubernetes, deletion, idle

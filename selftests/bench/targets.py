@@ -3,7 +3,7 @@
 """Measure userspace replicas, and compare them with etcd: `make bench-targets`.
 
 usage: targets.py [throughput] [roles] [disk] [curve] [wan]
-                  [restart] [database] [processor] [kubernetes] [deletion] [idle]
+                  [restart] [catch_up] [database] [processor] [kubernetes] [deletion] [idle]
 
 Prints Markdown. Systems that are compared take turns, and each figure is the median of ROUNDS
 rounds. WAN_SECONDS is the length of the run over the slow link. storage.py has the parts of the
