@@ -44,7 +44,7 @@ bench-machines:
 	B=$(B) $(bench)/machines.py $(ARGS)
 
 .PHONY: bench-targets
-## bench-targets: measure the manual's figures (30 minutes); PARTS names some of targets.py
+## bench-targets: measure the manual's figures (40 minutes); PARTS names some of targets.py
 bench-targets:
 	scripts/deps.sh build bench peers etcd
 	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-etcd bench-fill)

@@ -95,6 +95,15 @@ class Joined(Servers):
     def status(self, i: int) -> dict[str, Any]:
         return dict(json.loads(self.pbftctl("show", self.name(i), "--json"))[0])
 
+    def bench(self, clients: int, *options: object) -> list[object]:
+        """Return the command of pbft-bench for the first clients."""
+        return [self.programs / "pbft-bench", "-c", self.conf, "--keys", self.dir, "--clients",
+                f"{FIRST_CLIENT}-{FIRST_CLIENT + clients - 1}", *options]
+
+    def written(self, i: int) -> int:
+        """Return the bytes that a daemon has passed to write(). Datagrams do not count."""
+        return int(Path(f"/proc/{self.pid(i)}/io").read_text().partition("wchar:")[2].split()[0])
+
     def kill(self, i: int) -> None:
         self.processes[f"log-{i}"].kill()
         self.processes[f"log-{i}"].wait()

@@ -169,6 +169,10 @@ class Peer(Servers):
         self.wait_for("log-0", lambda: not subprocess.run(
             [program, "ready"], env=self.env, capture_output=True, timeout=LIMIT).returncode)
 
+    def leader(self) -> str:
+        """Return the endpoint of etcd's leader."""
+        return (self.dir / "leader").read_text().strip().removeprefix("http://")
+
     def load(self, work: str, clients: int, warmup: float, seconds: float) -> Result:
         return of_latencies(run([self.program, "load", work, clients, round(1000 * warmup),
                                  round(1000 * seconds)], env=self.env).split(), seconds)

@@ -6,8 +6,6 @@ from collections.abc import Callable, Iterator
 
 ROUNDS = int(os.environ.get("ROUNDS", "5"))
 TIMES = 0.5, 1.5    # seconds of warm-up and of measurement
-# The replicas and etcd keep history for this long, so that they purge as much as they write.
-RETAIN = "1s"
 
 
 def table(ours: str, theirs: str) -> Iterator[str]:

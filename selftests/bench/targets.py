@@ -5,9 +5,9 @@
 usage: targets.py [throughput] [roles] [disk] [curve] [wan]
                   [restart] [catch_up] [database] [processor] [kubernetes] [deletion] [idle]
 
-Prints Markdown. Systems that are compared take turns, and each figure is the median of ROUNDS
-rounds. WAN_SECONDS is the length of the run over the slow link. storage.py has the parts of the
-second line.
+Prints Markdown. Each figure is the median of ROUNDS rounds. Systems that are compared take turns,
+except as sustained.py says. WAN_SECONDS is the length of the run over the slow link. storage.py has
+the parts of the second line.
 """
 import os
 import subprocess
@@ -18,13 +18,13 @@ from pathlib import Path
 
 import storage
 from local import BUILD, ETCD, HERE, MEMORY, Failed, Peer, Replicas, Result, run
-from rounds import RETAIN, ROUNDS, TIMES, row, table
+from rounds import ROUNDS, TIMES, in_turns, row, table
+from sustained import grpc, on_etcd, on_replicas, put_request, puts, rates
 
 OUT = BUILD / "bench"
 PLAIN = ["ReadOnly=yes", "StateFormat=2"]
 SIZES = ["BatchBytes=65536", "InlineMax=16384", "CheckpointInterval=128"]
 INIT = [*PLAIN, *SIZES, "Encrypt=yes", "Mac=hmac(sha256)"]
-MVCC = ["--service", "mvcc", "--retain", RETAIN]
 WAN_SECONDS = int(os.environ.get("WAN_SECONDS", "300"))
 ROUND_TRIP_MS, LOSS_PERCENT = 50, 1
 
@@ -35,19 +35,23 @@ def median_ms(result: Result) -> float:
 
 def start_as_init(stack: ExitStack, parent: Path) -> Replicas:
     cluster = Replicas(stack, parent, INIT)
-    return cluster.start(lambda i: [*cluster.store(i), *MVCC])
+    return cluster.start(lambda i: [*cluster.store(i), "--service", "mvcc"])
 
 
 def throughput() -> Iterator[str]:
     yield "## Throughput\n\nOperations a second, with all files in memory.\n"
     yield from table("as from `pbftctl init`", "`kv`, siphash128, not encrypted")
     with ExitStack() as stack:
-        both = [start_as_init(stack, MEMORY), Replicas(stack, MEMORY, PLAIN).start()]
+        ours, plain = start_as_init(stack, MEMORY), Replicas(stack, MEMORY, PLAIN).start()
         for clients, depth, who in (4, 64, "4 clients with 64 outstanding"), (64, 1, "64 clients"):
-            for work in "put", "get":
-                rounds = [[cluster.load(work, clients, *TIMES, "-d", depth)["throughput"]
-                           for cluster in both] for _ in range(ROUNDS + 1)][1:]
-                yield row(f"`{work}`, {who}", [r[0] for r in rounds], [r[1] for r in rounds], 0)
+            def rate(cluster: Replicas, work: str) -> float:
+                return float(cluster.load(work, clients, *TIMES, "-d", depth)["throughput"])
+
+            yield row(f"`put`, {who}", rates(on_replicas(MEMORY, puts(clients, depth))),
+                      [rate(plain, "put") for _ in range(ROUNDS + 1)][1:], 0)
+            rate(ours, "put")       # writes the keys that are read
+            yield row(f"`get`, {who}",
+                      *in_turns(lambda: rate(ours, "get"), lambda: rate(plain, "get")), 0)
 
 
 def roles() -> Iterator[str]:
@@ -56,7 +60,7 @@ def roles() -> Iterator[str]:
     with ExitStack() as stack:
         cluster = Replicas(stack, MEMORY, INIT)
         cluster.add_admin()
-        cluster.start(lambda i: [*cluster.store(i), *MVCC])
+        cluster.start(lambda i: [*cluster.store(i), "--service", "mvcc"])
         cluster.change(*(f"allow bench write {prefix}" for prefix in ("/a/", "/b/", "bench-")))
 
         def measure(work: str, role: str) -> float:
@@ -71,7 +75,7 @@ def roles() -> Iterator[str]:
 def disk() -> Iterator[str]:
     yield "## On a disk, beside etcd\n"
     with ExitStack() as stack:
-        ours, etcd = start_as_init(stack, OUT), Peer(stack, OUT, ETCD, RETAIN)
+        ours, etcd = start_as_init(stack, OUT), Peer(stack, OUT, ETCD)
         plain = Replicas(stack, OUT, PLAIN).start()
 
         def compare(name: str, cluster: Replicas, work: str, clients: int) -> str:
@@ -82,9 +86,11 @@ def disk() -> Iterator[str]:
             return row(name, [r[0] for r in rounds], [r[1] for r in rounds], 2 * (clients == 1))
 
         yield from table("as from `pbftctl init`", etcd.name)
-        for work in "put", "get":
-            yield compare(f"`{work}`, one client: median latency, ms", ours, work, 1)
-            yield compare(f"`{work}`, 64 clients: operations a second", ours, work, 64)
+        yield compare("`put`, one client: median latency, ms", ours, "put", 1)
+        yield row("`put`, 64 clients: operations a second", rates(on_replicas(OUT, puts(64, 1))),
+                  rates(on_etcd(OUT, grpc("Put", put_request(100)))), 0)
+        yield compare("`get`, one client: median latency, ms", ours, "get", 1)
+        yield compare("`get`, 64 clients: operations a second", ours, "get", 64)
         yield compare("`put`, one client, but `kv`, siphash128, not encrypted", plain, "put", 1)
 
 
@@ -94,7 +100,7 @@ def curve() -> Iterator[str]:
     """
     lines: dict[str, list[Result]] = {}
     with ExitStack() as stack:
-        ours, etcd = start_as_init(stack, OUT), Peer(stack, OUT, ETCD, RETAIN)
+        ours, etcd = start_as_init(stack, OUT), Peer(stack, OUT, ETCD)
         for clients in 1, 4, 16, 64, 256:
             lines.setdefault("kpbft, separate clients", []).append(
                 ours.load("put", clients, *TIMES))

@@ -3,8 +3,7 @@
 # `make bench-etcd`: run the same load generator against pbft-etcd with four replicas, and against
 # the leader of a three-member etcd. Both flush their logs to the disk of TMPDIR. The two take turns
 # for ROUNDS rounds of DURATION seconds, and the table shows the medians. Use an idle machine.
-# The cluster has the settings of pbftctl init, and the KEY=VALUE words of SETTINGS. Both systems
-# keep five seconds of history, so that the figures include purging.
+# The cluster has the settings of pbftctl init, and the KEY=VALUE words of SETTINGS.
 #
 # The generator is etcd's Go client. On a small machine it takes up to half of the processors, so the
 # rows for throughput are repeated with h2load, which is much cheaper but uses only one key.
@@ -91,8 +90,7 @@ skip_without go etcd busybox h2load
 build_generator
 
 first_daemon=pbftd journal_size=256M log_settings=${SETTINGS:-ReadOnly=yes}
-export PEER_RETAIN=5s
-start_cluster --retain $PEER_RETAIN
+start_cluster
 start_gateway
 start_members
 

@@ -28,7 +28,7 @@ from torturelib.common import python_files              # noqa: E402
 MB = 10**6
 RETAIN = 15             # seconds of history
 MEAN_VALUE = 2100       # bytes
-# Less growth is no sign of a leak. A daemon's caches take up to 8 MB, and fill slowly at a low rate.
+# Less growth is no sign of a leak: a daemon's caches take 8 MB, and fill slowly at a low rate.
 LEAST_GROWTH = {"memory": 8 * MB, "files": 2 * MB, "state": MB}
 VOTES_WITHIN = 30       # the target for a replica that was stopped, in seconds
 PATIENCE = 900          # seconds after which a step counts as stuck
