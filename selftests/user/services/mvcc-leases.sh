@@ -40,6 +40,17 @@ check "a lease expires in a new epoch" expires
 
 start_over
 join_all --set Timeout=500ms
+# An idle primary orders two batches a second, and the voters' ticks add sixteen.
+executed() { pbftctl show "$(db 1)" | sed -n '1s/.* executed \([0-9]*\).*/\1/p'; }
+is_idle() { before=$(executed) && sleep 2 && [ $(($(executed) - before)) -le 8 ]; }
+lease=$(app lease grant 9000)
+check "a lease that is not due costs no batches" within 120 is_idle
+has_aged() { [ "$(app --json lease show "$lease" | sed -n 's/.*"ttl": *\([0-9]*\).*/\1/p')" -le "$1" ]; }
+check "its time to live falls meanwhile" within 120 has_aged 8992
+for n in 0 1 2 3; do crash $n; done
+for n in 0 1 2 3; do run $n; done
+votes 0 1 2 3 && within 120 is_idle && has_aged 8994
+ok $? "it does not rise through a crash of all daemons"
 hold && app lease grant 9000 >/dev/null
 within 120 is_gone && hold
 for n in 0 1 2 3; do crash $n; done

@@ -16,6 +16,7 @@ struct lease_clock {
 	struct pbft_ticker ticker;
 	int fd;			/* where @ticker is saved, once it has begun */
 	u64 last_batch_at;	/* the agreed time of the last batch before this start */
+	u64 saved_at;
 	bool ticked;		/* a tick has just been answered */
 };
 
@@ -62,8 +63,11 @@ static int has_to_tick(struct pbft_proposal *p, struct lease_clock *c, u64 now)
 	if (now < t->due)
 		return need == PBFT_TICKS_OVERDUE;
 	t->due = now + PBFT_TICK_PERIOD;
-	if (pbft_ticker_wanted(t, now, need) || was_needed || pbft_ticker_sleeps(t))
+	if (pbft_ticker_wanted(t, now, need) || was_needed ||
+	    (pbft_ticker_sleeps(t) && now - c->saved_at >= t->timeout)) {
 		pbft_ticker_save(t, c->fd);
+		c->saved_at = now;
+	}
 	return t->needed;
 }
 
