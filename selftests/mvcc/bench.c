@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 
+#include "lib/ops/mvcc.h"
 #include "lib/util/clock.h"
 
 #define SAMPLES		300
@@ -25,6 +26,8 @@
 
 static struct pbft_cluster *cluster;
 static struct pbft_mvcc *mvcc[CLIENTS_MAX];
+static struct pbft_client *client;	/* the last one that was opened */
+static s64 event_revision;		/* of the last event of any watch */
 static int epoll;
 static u32 clients, outstanding;
 /* Earliest deadline of any client; a submission sets it to 0 to force a new scan. */
@@ -41,7 +44,6 @@ static void check(int error)
 static struct pbft_mvcc *open_client(u32 id)
 {
 	struct epoll_event event = { .events = EPOLLIN };
-	struct pbft_client *client;
 	char path[64], why[512];
 	u8 key[32];
 
@@ -99,6 +101,8 @@ static void stamp_update(void *at, int error, const struct pbft_mvcc_update *u)
 {
 	check(error);
 	*(u64 *)at = now_ns();
+	if (u->n_events)
+		event_revision = u->events[u->n_events - 1].kv.mod_revision;
 }
 
 static void submit(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 *done_at)
@@ -253,8 +257,30 @@ static void fill_lease(u32 keys)
 	fill(m, "many/", 0, keys);
 }
 
+/* Is the deletion of @key stored? Until then, a poll that does not list deleted keys gets nowhere. */
+static bool is_stored(const char *key)
+{
+	u8 op[128] = { MVCC_MAGIC, MVCC_OP_EVENTS, MVCC_NO_WAIT }, status;
+	struct pbft_kv_writer w = { op, sizeof(op), 3 };
+	struct mvcc_reader r;
+	struct mvcc_pos end;
+	void *result;
+	u32 len;
+
+	mvcc_put_pos(&w, (struct mvcc_pos){ event_revision, 0 });
+	mvcc_put(&w, event_revision, 8);
+	mvcc_put(&w, 0, 8);
+	mvcc_put_range(&w, pbft_slice_of(key), pbft_slice_of(""));
+	check(pbft_client_call_read(client, op, w.len, 0, &status, &result, &len));
+	r = (struct mvcc_reader){ result, len, false };
+	check(mvcc_get(&r, 2) >> 8);
+	end = mvcc_get_pos(&r);
+	free(result);
+	return end.index || end.rev > (u64)event_revision;
+}
+
 /*
- * Send one small request after the other, from before the deletion until a watch has its last event.
+ * Send one small request after the other, from before the deletion until its last event is stored.
  * Puts and gets alternate.
  */
 static void deletion(bool by_lease, u32 keys)
@@ -274,7 +300,7 @@ static void deletion(bool by_lease, u32 keys)
 	sample_puts(other, NULL, NULL);
 	start = now_ns();
 	submit(m, &rq, &answered_at);
-	while (event_at < start || !answered_at) {
+	while (event_at < start || !answered_at || count % 64 || !is_stored(last)) {
 		const u64 sent_at = now_ns();
 		u64 done_at = 0;
 
@@ -287,8 +313,9 @@ static void deletion(bool by_lease, u32 keys)
 		longest = max(longest, done_at - sent_at);
 		slow += done_at - sent_at > NSEC_PER_SEC / 4;
 	}
-	printf("answered in %.0f ms, last event after %.1f s, longest of %u small requests %.0f ms, %u above 250 ms\n",
-	       (answered_at - start) / 1e6, (event_at - start) / 1e9, count, longest / 1e6, slow);
+	printf("answered in %.0f ms, last event after %.1f s, stored after %.1f s, longest of %u small requests %.0f ms, %u above 250 ms\n",
+	       (answered_at - start) / 1e6, (event_at - start) / 1e9, (now_ns() - start) / 1e9, count,
+	       longest / 1e6, slow);
 }
 
 int main(int argc, char **argv)
