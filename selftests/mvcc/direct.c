@@ -353,10 +353,16 @@ static void count_update(void *arg, int err, const struct pbft_mvcc_update *u)
 	w->err = err;
 }
 
-void direct_watch(struct direct_watch *w, struct pbft_slice key, struct pbft_slice end, s64 start)
+void direct_watch_open(struct direct_watch *w, struct pbft_slice key, struct pbft_slice end,
+		       s64 start)
 {
 	*w = (struct direct_watch){ 0 };
 	must(pbft_mvcc_watch_open(&w->w, direct.m, key, end, start, PBFT_MVCC_PREV_KV, count_update, w));
+}
+
+void direct_watch(struct direct_watch *w, struct pbft_slice key, struct pbft_slice end, s64 start)
+{
+	direct_watch_open(w, key, end, start);
 	while (!w->created && !w->err)
 		pbft_mvcc_poll(direct.m, U64_MAX);
 }

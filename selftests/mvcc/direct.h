@@ -75,7 +75,9 @@ struct direct_watch {
 	int err;
 };
 
-/* Open a watch of previous versions too, and wait until it is created or refused. */
+/* Open a watch of previous versions too. The second also waits until it is created or refused. */
+void direct_watch_open(struct direct_watch *w, struct pbft_slice key, struct pbft_slice end,
+		       s64 start);
 void direct_watch(struct direct_watch *w, struct pbft_slice key, struct pbft_slice end, s64 start);
 
 /* Seed random_below() from the environment variable SEED, or else from the time. Print the seed. */

@@ -342,7 +342,7 @@ static void nobody_waits(void)
 
 static void open_paused(struct direct_watch *w, const char *key, s64 start)
 {
-	direct_watch(w, TEXT(key), TEXT(""), start);
+	direct_watch_open(w, TEXT(key), TEXT(""), start);
 	pbft_mvcc_watch_pause(w->w, true);
 }
 
@@ -366,6 +366,8 @@ static void unwatched_deletion(void)
 	PUT("z", "");
 	direct_run(NSEC_PER_SEC / 10);
 	ok(high.events == 1 && direct.reads - reads < 10, "nobody lists deleted keys that nobody watches");
+	/* Each read then takes two round trips, which are one call of pbft_mvcc_poll(). */
+	direct.reads_fail = true;
 	for (u32 trips = 0; trips < 8; trips++) {
 		pbft_mvcc_watch_close(low.w);
 		pbft_mvcc_watch_close(high.w);
@@ -382,6 +384,7 @@ static void unwatched_deletion(void)
 		direct_run(NSEC_PER_SEC / 10);
 		complete &= inside.events == 1 && high.events == 1;
 	}
+	direct.reads_fail = false;
 	ok(complete, "a watch that is resumed meanwhile misses no event");
 	pbft_mvcc_watch_close(low.w);
 	pbft_mvcc_watch_close(high.w);
