@@ -23,7 +23,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "userspace/python"))
 
 from torturelib import plan, sandbox            # noqa: E402
-from torturelib.common import BUILD, LAST_RELEASE, LIBRARY, PROGRAMS, RESULTS, TOP  # noqa: E402
+from torturelib.common import BUILD, LIBRARY, PROGRAMS, RESULTS, TOP  # noqa: E402
 
 OLD_RELEASE = "5934de6"
 UNDER_TEST = "pbftd", "pbftctl", "pbft-kv", "pbft-etcd", "pbft-redis", "pbft-service"
@@ -148,10 +148,10 @@ def run_seeds(options: argparse.Namespace, seeds: range) -> bool:
             skipped = []
         else:
             print(f"# the git history lacks {OLD_RELEASE}: its seeds use current replicas")
-    if any("upgrade" in plan.make(seed) for seed in seeds) and (
-            options.kernel or not build_release(LAST_RELEASE)):
-        print(f"# release {LAST_RELEASE} is not available here: no seed upgrades from it")
-        skipped.append("upgrade")
+    for release in sorted({made.release for made in map(plan.make, seeds) if "upgrade" in made}):
+        if options.kernel or not build_release(release):
+            print(f"# release {release} is not available here: no seed upgrades from it")
+            skipped.append("upgrade")
     print(f"1..{len(seeds) + options.all_pairs}", flush=True)
     digest_of_code(options.kernel)      # before a build can replace the programs
     run = sandbox.in_vm if options.kernel else sandbox.in_namespaces

@@ -20,6 +20,7 @@ from .plan import INIT
 # Given the current members, returns the arguments for "pbftctl change", or None if no change is
 # needed any more.
 Steps = Callable[[Members], Optional[list[str]]]
+VERSION = 4             # the highest cluster version
 LOSSY_SECONDS = 30
 ID_LEASE_SECONDS = 30   # for how long the replicas reserve a client id for one machine
 
@@ -212,9 +213,9 @@ def upgrade(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> Non
         monitor.progress(8)
 
 
-def await_version_3(monitor: Monitor) -> None:
-    monitor.wait("cluster version 3", lambda: any(
-        "the cluster version is now" in machine.log.read_text(errors="replace")
+def await_version(monitor: Monitor) -> None:
+    monitor.wait(f"cluster version {VERSION}", lambda: any(
+        f"the cluster version is now {VERSION}" in machine.log.read_text(errors="replace")
         for machine in monitor.cluster.machines), 0.2)
 
 

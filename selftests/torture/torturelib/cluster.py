@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from .common import HELPERS, LAST_PROGRAMS, PROGRAMS, Failure
+from .common import BUILD, HELPERS, PROGRAMS, Failure
 from .machine import Machine
 from .network import Network
 from .plan import INIT, Plan
@@ -59,7 +59,8 @@ class Cluster:
         if self.mixed and old_release:
             for machine in rng.sample(self.machines[:voters], rng.randrange(1, voters)):
                 machine.programs = old_release
-        self.upgrades = "upgrade" in plan and not kernel and LAST_PROGRAMS.exists()
+        self._released = BUILD / f"release-{plan.release}/build/bin"
+        self.upgrades = "upgrade" in plan and not kernel and self._released.exists()
         if kernel:
             for machine in rng.sample(self.machines, rng.randint(voters - 1, len(self.machines))):
                 machine.in_kernel = True
@@ -77,7 +78,7 @@ class Cluster:
 
     def _init(self, slow: bool) -> None:
         """Set the cluster up as users do. All its clients share the key that init makes."""
-        programs = LAST_PROGRAMS if self.upgrades else PROGRAMS
+        programs = self._released if self.upgrades else PROGRAMS
         output_of("init", *(machine.address for machine in self.machines),
                   *(f"--set={key}={value}" for key, value in SLOW.items() if slow),
                   programs=programs)

@@ -11,9 +11,6 @@ PROGRAMS = Path(os.environ.get("PBFT_BIN", BUILD / "bin")).resolve()
 HELPERS = BUILD / "bin"
 LIBRARY = BUILD / "lib/libpbft.so.0"
 RESULTS = BUILD / "torture"
-# Seeds with the feature "upgrade" begin with this release, if torture.py could build it.
-LAST_RELEASE = "a8125e34"
-LAST_PROGRAMS = BUILD / f"release-{LAST_RELEASE}/build/bin"
 
 PORT = 7000
 CLIENT_HOST = 1         # hosts are numbered by the last byte of their address 127.0.0.x

@@ -53,6 +53,8 @@ CONFLICTS = (
                                 "tentative")),
 )
 EPISODES = 3
+# Seeds with the feature "upgrade" begin with one of these releases, if torture.py could build it.
+UPGRADED = ("a8125e34", "e3f5b443")
 
 
 @dataclass(frozen=True)
@@ -79,6 +81,11 @@ class Plan:
     def __str__(self) -> str:
         return (" ".join(name for name in FEATURES if name in self) + "; "
                 + ", ".join(map(str, self.episodes)))
+
+    @property
+    def release(self) -> str:
+        """Return the release that this seed begins with, if it has the feature "upgrade"."""
+        return self.random("release").choice(UPGRADED)
 
     def random(self, purpose: str) -> random.Random:
         """Return a seeded random number generator. Each purpose gets an independent sequence."""

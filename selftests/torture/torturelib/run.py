@@ -81,10 +81,10 @@ class Run:
         self.monitor.settle()
         fault = rng.choice(((), ("kill",), ("loss",)))
         faults.run(Episode(fault, "upgrade", rng.getrandbits(32)), self.monitor)
-        actions.await_version_3(self.monitor)
+        actions.await_version(self.monitor)
 
     def _add_tenant(self) -> None:
-        actions.await_version_3(self.monitor)
+        actions.await_version(self.monitor)
         actions.add_client(self.monitor, TENANT_CLIENT, f"keys/client-{TENANT_CLIENT}.key")
         client = tenant.connect()
         if "roles" in self.plan:
