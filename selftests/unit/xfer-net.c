@@ -86,6 +86,21 @@ static void enqueue(u32 from, u32 to, const void *data, u32 len)
 	queued++;
 }
 
+static void drip(u32 from, const struct pbft_xfer_hdr *get)
+{
+	u8 packet[MTU] __aligned(8) = { 0 };
+	struct pbft_xfer_hdr *h = (void *)packet;
+	const u32 before = queued;
+
+	*h = *get;
+	h->type = PBFT_XFER_DATA;
+	h->rest = 0;
+	h->data[1] = 4096 >> 8;
+	enqueue(from, 0, h, sizeof(*h) + le32_to_cpu(h->len));
+	if (queued > before)
+		queue[before].at = delayed(le32_to_cpu(h->rid));
+}
+
 static void net_send(void *arg, u32 to, const void *data, u32 len)
 {
 	struct peer *p = arg;
@@ -96,6 +111,10 @@ static void net_send(void *arg, u32 to, const void *data, u32 len)
 	waits += pbft_xfer_type(data, len) == PBFT_XFER_WAIT;
 	if (peer_fault[p->id] & SILENT || percent() < loss)
 		return;
+	if (peer_fault[to] & DRIP_CHANGES && ((const struct pbft_xfer_hdr *)data)->rest) {
+		drip(to, data);
+		return;
+	}
 	enqueue(p->id, to, data, len);
 	if (percent() < doubling)
 		enqueue(p->id, to, data, len);

@@ -20,6 +20,7 @@ enum peer_fault {
 	SLOW = 16,		/* sends the chunks of each answer 150 ms apart */
 	NO_CHANGES = 32,	/* ignores the mark of a request for changes, like earlier releases */
 	HUGE_CHANGES = 64,	/* announces changes of 4 GB */
+	DRIP_CHANGES = 128,	/* answers with 4 KB of garbage for any changes, in slow chunks */
 };
 
 struct datagram {

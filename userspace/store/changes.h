@@ -17,6 +17,12 @@
 /* The longest encoding of a page's changes. It bounds the time that a peer's request takes. */
 #define PBFT_CHANGES_MAX	(1u << 20)
 
+/* The same for changes that lead to @page. Beyond this, the page itself is cheaper to fetch. */
+static inline u32 pbft_changes_max(const struct pbft_tree_node *page)
+{
+	return min_t(u64, 2 * page->size + 4096, PBFT_CHANGES_MAX);
+}
+
 /* ---- the key log (key_log.c) ------------------------------------------------ */
 
 /* Note that the open transaction writes @key in @page. Return 0 or -ENOMEM. */
@@ -27,7 +33,7 @@ int pbft_key_log_save(struct pbft_store *st);
 int pbft_key_log_restart(struct pbft_store *st);
 /*
  * Append to @out the changes of @page from batch @since to the snapshot @s. Return 0, -ENOENT if the
- * key log does not reach back that far, -E2BIG if @out would exceed PBFT_CHANGES_MAX, or -errno.
+ * key log does not reach back that far, -E2BIG if @out would exceed pbft_changes_max(), or -errno.
  */
 int pbft_key_log_changes(struct pbft_store *st, const struct pbft_snapshot *s, u32 page, u64 since,
 			 struct buf *out);

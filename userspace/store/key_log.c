@@ -220,7 +220,7 @@ int pbft_key_log_changes(struct pbft_store *st, const struct pbft_snapshot *s, u
 		err = pbft_view_get(st, &s->view, st->kv, key[i].mv_data, key[i].mv_size, &v);
 		if (!err || err == -ENOENT)
 			err = pbft_changes_add(st, out, PBFT_TABLE_KV, &key[i], err ? NULL : &v);
-		if (out->len > PBFT_CHANGES_MAX)
+		if (out->len > pbft_changes_max(&s->tree.page[page]))
 			err = -E2BIG;
 	}
 	buf_free(&list);

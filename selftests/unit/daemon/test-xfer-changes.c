@@ -21,6 +21,14 @@ static const struct pbft_xfer_stats *stats(void)
 	return pbft_xfer_stats(peers[0].x);
 }
 
+static void connect_to(struct pbft_store *source, struct pbft_store *sink)
+{
+	const struct pbft_config cfg = { .n = 4, .f = 1 };
+
+	network(source, sink);
+	pbft_xfer_set_voters(peers[0].x, PBFT_VOTERS(&cfg));
+}
+
 static void checkpoint(struct pbft_store *s)
 {
 	struct pbft_digest root;
@@ -62,7 +70,7 @@ static bool arrives_by_changes(void)
 static void test_lagging(void)
 {
 	move_on();
-	network(src, st);
+	connect_to(src, st);
 	ok(arrives_by_changes(), "a lagging store fetches no page of keys: %s", st->err);
 	ok(stats()->bytes < 340 * 2 * SIZE + 64 * PBFT_TREE_NODE_MAX,
 	   "it receives little more than the missed values and the digests");
@@ -72,7 +80,7 @@ static void test_lagging(void)
 	move_on();
 	pbft_store_close(src);
 	src = test_store("src", 0);
-	network(src, st);
+	connect_to(src, st);
 	loss = 10;
 	doubling = 10;
 	pbft_xfer_set_mtu(peers[1].x, 512);
@@ -87,7 +95,7 @@ static void test_between_checkpoints(void)
 	pbft_store_commit(st);
 	test_fill_large(src, 50000, 50001, SIZE, 0);
 	move_on();
-	network(src, st);
+	connect_to(src, st);
 	ok(arrives_by_changes(), "a key that was put and deleted between two commits is a change");
 }
 
@@ -101,6 +109,7 @@ static void test_peers(void)
 		{ "a peer that announces huge ones", { HUGE_CHANGES } },
 		{ "a peer that shortens them", { FALSE_SHORT } },
 		{ "a slow peer", { SLOW } },
+		{ "a peer that drips garbage", { DRIP_CHANGES } },
 		{ "a silent peer", { SILENT } },
 		{ "a liar and an earlier release", { FALSE_PAGE, NO_CHANGES } },
 		{ "two peers of an earlier release", { NO_CHANGES, 0, NO_CHANGES } },
@@ -108,19 +117,38 @@ static void test_peers(void)
 
 	for (u32 i = 0; i < ARRAY_SIZE(cases); i++) {
 		move_on();
-		network(src, st);
+		connect_to(src, st);
 		memcpy(peer_fault + 1, cases[i].fault, sizeof(cases[i].fault));
 		ok(arrives_by_changes(), "changes arrive beside %s", cases[i].what);
 	}
 	ok(pbft_xfer_stats(peers[1].x)->served_none <= stats()->pages_patched &&
 	   pbft_xfer_stats(peers[3].x)->served_none <= stats()->pages_patched,
 	   "an earlier release is asked once for each page at most");
+}
+
+/* The correct peers have no changes, so only a faulty one is left to ask for them. */
+static void test_last_peer(void)
+{
+	static const u32 faults[] = { NO_CHANGES, SILENT, HUGE_CHANGES, DRIP_CHANGES };
+	u64 began;
+
+	for (u32 i = 0; i < ARRAY_SIZE(faults); i++) {
+		move_on();
+		connect_to(src, st);
+		peer_fault[1] = NO_CHANGES;
+		peer_fault[2] = NO_CHANGES;
+		peer_fault[3] = faults[i];
+		began = now;
+		ok(arrives() && !stats()->pages_patched && now - began < 2000 * MS,
+		   "pages are fetched soon beside a last peer with the fault %u", faults[i]);
+		printf("# in %llu ms\n", (unsigned long long)((now - began) / MS));
+	}
 	move_on();
-	network(src, st);
+	connect_to(src, st);
 	peer_fault[1] = NO_CHANGES;
-	peer_fault[2] = NO_CHANGES;
+	peer_fault[2] = SILENT;
 	peer_fault[3] = SILENT;
-	ok(arrives() && !stats()->pages_patched, "pages are fetched if no peer offers changes");
+	ok(arrives(), "pages are fetched from the only peer that answers");
 }
 
 /* A store that has caught up by changes must be able to serve the next one. */
@@ -128,12 +156,12 @@ static void test_passed_on(void)
 {
 	struct pbft_store *next = test_store("next", 2);
 
-	network(src, next);
+	connect_to(src, next);
 	fetch(src, next, LIMIT);
 	move_on();
-	network(src, st);
+	connect_to(src, st);
 	fetch(src, st, LIMIT);
-	network(st, next);
+	connect_to(st, next);
 	ok(fetch(st, next, LIMIT) && same_state(st, next) && stats()->pages == 1,
 	   "a store serves the changes that it has fetched");
 	pbft_store_close(next);
@@ -147,7 +175,7 @@ static void test_damage(void)
 	pbft_scrub_put(st, st->kv, "large-7", 7, wrong, sizeof(wrong));
 	pbft_store_commit(st);
 	move_on();
-	network(src, st);
+	connect_to(src, st);
 	ok(arrives() && stats()->pages == 2 && stats()->bad == 3,
 	   "a damaged value that has changed costs its page, after all peers were asked");
 
@@ -157,7 +185,7 @@ static void test_damage(void)
 	memset(st->sound, 0, sizeof(st->sound));	/* as after a restart */
 	test_fill_large(src, 0, 1, SIZE, 200);
 	checkpoint(src);
-	network(src, st);
+	connect_to(src, st);
 	ok(fetch(src, st, LIMIT) && stats()->pages == 1 && pbft_store_verify(st),
 	   "a lagging store does not read its unchanged values");
 	ok(arrives(), "a store whose state is found wrong reads and repairs them");
@@ -170,7 +198,7 @@ static void test_wiped(void)
 	struct pbft_store *wiped = test_store("wiped", 2);
 	u32 targets, fell = 0;
 
-	network(src, wiped);
+	connect_to(src, wiped);
 	for (targets = 0; !installed_seq && targets < 100; targets++) {
 		const u64 had = stats()->pages;
 
@@ -197,7 +225,7 @@ static void test_wiped(void)
 static void test_overtaken(void)
 {
 	move_on();
-	network(src, st);
+	connect_to(src, st);
 	for (u32 i = 0; i < 3; i++) {
 		const u64 had = stats()->pages_patched;
 
@@ -214,7 +242,7 @@ static void test_overtaken(void)
 	test_fill_large(src, 0, 300, SIZE, 100);
 	test_fill_large(src, 0, 300, SIZE, 101);
 	checkpoint(src);
-	network(src, st);
+	connect_to(src, st);
 	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
 	while (stats()->pages_patched < 100 && step())
 		;
@@ -248,7 +276,7 @@ static void test_log(void)
 	ok((stat.ms_leaf_pages + stat.ms_overflow_pages) * stat.ms_psize <= 1 << 20 &&
 	   changes_since(src, before) == -ENOENT && !changes_since(src, src->head.seq - KEYS),
 	   "the key log is bounded, and knows how far it reaches");
-	network(src, st);
+	connect_to(src, st);
 	ok(arrives() && !stats()->bad, "a store that is further behind fetches pages");
 	ok(changes_since(st, before) == -ENOENT, "its key log does not claim to have their changes");
 
@@ -293,7 +321,8 @@ static void test_forged(void)
 
 	add_unchanged(&changes, 0);
 	ok(verdict(&changes, changes.len - 1) == -EBADMSG, "a truncated change is refused");
-	ok(!verdict(&changes, changes.len), "a key that has not changed does no harm");
+	ok(!verdict(&changes, changes.len) && !st->patches->end,
+	   "a key that has not changed is accepted, but not kept");
 	add_unchanged(&changes, 0);
 	ok(verdict(&changes, changes.len) == -EBADMSG, "a repeated key is refused");
 	buf_clear(&changes);
@@ -317,6 +346,7 @@ int main(void)
 	test_lagging();
 	test_between_checkpoints();
 	test_peers();
+	test_last_peer();
 	test_passed_on();
 	test_damage();
 	test_wiped();

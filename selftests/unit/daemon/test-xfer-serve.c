@@ -119,6 +119,9 @@ static void test_backlog(struct pbft_store *src)
 	ok(now - began > 100 * MS && now - began <= 300 * MS,
 	   "a queue of requests holds up the serving daemon for %llu ms",
 	   (unsigned long long)((now - began) / MS));
+	ok(ask(2, 0, &src->tree.root.digest, src->head.seq, PBFT_TREE_PAGE_LEVEL,
+	       pbft_tree_page_of(src->paging, PBFT_SPACE_KV, "large-999", 9)),
+	   "that queue does not starve another peer");
 }
 
 /*

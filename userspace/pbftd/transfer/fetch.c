@@ -296,6 +296,7 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 	reset_local_pages(x);
 	memset(x->known, 0, sizeof(x->known));
 	memset(x->failed, 0, sizeof(x->failed));
+	x->doubted = 0;
 	/* Go on where the last checkpoint was given up, so that every page gets its turn. */
 	x->first_mid = x->last_mid;
 	reset_peer_backoff(x);

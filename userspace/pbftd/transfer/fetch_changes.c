@@ -3,8 +3,9 @@
  * Fetches the changes of a page (store/changes.h) instead of the page, and decides when to give up.
  *
  * A peer fails if it has no changes to offer, or if they do not verify. That need not be its fault,
- * because our own records may be wrong. So the page itself is fetched only when all peers have
- * failed, and one Byzantine peer cannot cause that.
+ * because our own records may be wrong. As long as only Byzantine peers can have failed, we insist on
+ * the changes, so those cannot cause a fetch of the page. After that, all remaining peers may be
+ * Byzantine. They still get their turn, but we do not wait for one that has already let us down.
  */
 #include <errno.h>
 #include <linux/unaligned.h>
@@ -13,17 +14,21 @@
 /* We no longer wait for the changes from a peer that has been silent this often in a row. */
 #define FAILURES_MAX	2
 
-u64 pbft_xfer_changes_since(const struct pbft_xfer *x, u32 page)
+u64 pbft_xfer_changes_since(const struct pbft_xfer *x, u32 page, bool hedge)
 {
 	const u64 since = pbft_patch_since(x->st, page);
+	u64 left;
 
 	if (x->single || !x->target.page[page].summed || since >= x->head.seq)
 		return 0;
 	if (!x->failed[page])
 		return since;
+	left = x->peers & ~x->blamed & ~x->failed[page];
+	if (pbft_has_honest(&x->voters, x->failed[page]))
+		return !hedge && left & ~(x->doubted | x->silent | x->lacking) ? since : 0;
+	/* Beyond the faults that the cluster tolerates, take the page from any peer that answers. */
 	for (u32 id = 0; id < PBFT_N_MAX; id++)
-		if (x->peers & ~x->blamed & ~x->failed[page] & BIT_ULL(id) &&
-		    (!(x->silent & BIT_ULL(id)) || x->failures[id] < FAILURES_MAX))
+		if (left & BIT_ULL(id) && (!(x->silent & BIT_ULL(id)) || x->failures[id] < FAILURES_MAX))
 			return since;
 	return 0;
 }
@@ -34,11 +39,11 @@ void pbft_xfer_changes_failed(struct pbft_xfer *x, struct xfer_job *j)
 	pbft_xfer_job_free(x, j);
 }
 
-u32 pbft_xfer_changes_size(const struct pbft_xfer_hdr *h, u32 len)
+u32 pbft_xfer_changes_size(const struct pbft_tree_node *page, const struct pbft_xfer_hdr *h, u32 len)
 {
 	const u32 size = len < XFER_CHANGES_HEAD ? 0 : get_unaligned_le32(h->data);
 
-	return size >= len && size <= PBFT_CHANGES_MAX ? size : 0;
+	return size >= len && size <= pbft_changes_max(page) ? size : 0;
 }
 
 int pbft_xfer_changes_verify(struct pbft_xfer *x, struct xfer_job *j, u64 now)

@@ -30,9 +30,15 @@ static void add_inflight(struct pbft_xfer *x, struct xfer_job *j, int n)
 	x->asked[j->peer] += n;
 }
 
+/* The size of changes is a peer's claim, so it must not keep us from starting further jobs. */
+static u64 counted_bytes(const struct xfer_job *j)
+{
+	return j->level == XFER_CHANGES_LEVEL ? 0 : j->size;
+}
+
 static void free_buffers(struct pbft_xfer *x, struct xfer_job *j)
 {
-	x->job_bytes -= j->size;
+	x->job_bytes -= counted_bytes(j);
 	pbft_scratch_free(j->buf, j->size);
 	pbft_scratch_free(j->state, j->chunks);
 	pbft_scratch_free(j->part, j->chunks * sizeof(*j->part));
@@ -269,7 +275,7 @@ static u64 node_size(const struct pbft_xfer *x, const struct xfer_job *j)
 static int job_memory(struct pbft_xfer *x, struct xfer_job *j, u64 size)
 {
 	j->size = size;
-	x->job_bytes += j->size;
+	x->job_bytes += counted_bytes(j);
 	j->chunks = DIV_ROUND_UP(j->size, xfer_chunk_max(x));
 	j->buf = pbft_scratch_alloc(x->st, j->size);
 	j->state = pbft_scratch_alloc(x->st, j->chunks);
@@ -306,20 +312,22 @@ static u8 first_level(const struct pbft_xfer *x, u32 page)
 							    PBFT_TREE_PAGE_LEVEL;
 }
 
-static bool has_free_slot(const struct pbft_xfer *x)
+/* Some slots are reserved for hedging, because a slow peer may hold all the others. */
+static bool has_free_slot(const struct pbft_xfer *x, bool hedge)
 {
 	u32 used = 0;
 
 	for (u32 i = 0; i < XFER_JOBS; i++)
 		used += x->jobs[i].used;
-	return used < (x->job_bytes > XFER_JOB_BYTES ? XFER_JOBS_MIN : XFER_JOBS);
+	return used < (x->job_bytes > XFER_JOB_BYTES ? XFER_JOBS_MIN :
+		       hedge ? XFER_JOBS : XFER_JOBS - XFER_JOBS_MIN);
 }
 
 bool pbft_xfer_job_can_start(struct pbft_xfer *x, u64 now)
 {
 	int peer;
 
-	if (!has_free_slot(x))
+	if (!has_free_slot(x, false))
 		return false;
 	peer = next_peer(x, now, 0);
 	return peer < 0 || has_share(x, peer);
@@ -330,7 +338,7 @@ u32 pbft_xfer_job_level(const struct xfer_job *j)
 	return min((u32)j->level, (u32)PBFT_TREE_PAGE_LEVEL);
 }
 
-int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
+static int start_job(struct pbft_xfer *x, u64 now, u32 level, u32 index, bool hedge)
 {
 	struct xfer_job *j = x->jobs;
 	int err;
@@ -341,7 +349,7 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 	j->level = level;
 	j->index = index;
 	if (level == PBFT_TREE_PAGE_LEVEL) {
-		j->base = pbft_xfer_changes_since(x, index);
+		j->base = pbft_xfer_changes_since(x, index, hedge);
 		j->unsized = j->base;
 		j->level = j->base ? XFER_CHANGES_LEVEL : first_level(x, index);
 	}
@@ -356,6 +364,11 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 	if (!err)
 		pbft_xfer_job_restart(x, j, now);
 	return err;
+}
+
+int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
+{
+	return start_job(x, now, level, index, false);
 }
 
 static bool same_node(const struct xfer_job *a, const struct xfer_job *b)
@@ -406,13 +419,13 @@ int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now)
 
 	while (!err) {
 		peer = next_peer(x, now, 0);
-		if (peer < 0 || x->asked[peer] || !has_free_slot(x))
+		if (peer < 0 || x->asked[peer] || !has_free_slot(x, true))
 			break;
 		j = most_overdue(x, now);
 		if (!j)
 			break;
 		j->since = now;
-		err = pbft_xfer_job_start(x, now, pbft_xfer_job_level(j), j->index);
+		err = start_job(x, now, pbft_xfer_job_level(j), j->index, true);
 		/* The disk may lack the space for a second copy of a large page. */
 		if (err && is_large(x, j)) {
 			x->st->err[0] = 0;
@@ -436,6 +449,7 @@ void pbft_xfer_job_stop_others(struct pbft_xfer *x, const struct xfer_job *j, u6
 		if (now - k->begun >= XFER_TIMEOUT && k->begun <= j->begun) {
 			x->lost_at = now;
 			x->silent |= BIT_ULL(k->peer);
+			x->doubted |= BIT_ULL(k->peer);
 			pbft_xfer_pause_peer(x, k->peer, now);
 		}
 		pbft_xfer_job_free(x, k);
@@ -526,7 +540,8 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	int ret;
 
 	if (j->unsized) {
-		const u32 size = h->offset ? 0 : pbft_xfer_changes_size(h, len);
+		const u32 size = h->offset ? 0 :
+				 pbft_xfer_changes_size(&x->target.page[j->index], h, len);
 
 		if (!size)
 			return reject(x, j, now);
@@ -565,9 +580,10 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		 * This tree node is arriving slowly, so request it also from peers that have become
 		 * idle.
 		 */
-		return now - j->since >= (is_large(x, j) ? RTO_MAX : XFER_TIMEOUT) &&
-		       pbft_xfer_job_can_start(x, now) ?
-			       pbft_xfer_advance(x, now) : 0;
+		if (now - j->since < (is_large(x, j) ? RTO_MAX : XFER_TIMEOUT))
+			return 0;
+		return pbft_xfer_job_can_start(x, now) ? pbft_xfer_advance(x, now) :
+							 pbft_xfer_job_hedge(x, now);
 	}
 	ret = pbft_xfer_job_verify(x, j, now);
 	if (ret)

@@ -155,6 +155,7 @@ struct pbft_xfer {
 	u32 late;
 	u32 present[PBFT_TREE_MIDS];	/* bitmap of the pages that need not be fetched */
 	u64 failed[PBFT_TREE_SPACE_PAGES];	/* the peers that did not deliver a page's changes */
+	u64 doubted;		/* peers that were slower than others, or whose changes were wrong */
 	/* The level 2 node at which a checkpoint's pages begin to be fetched, and the last one used. */
 	u32 first_mid, last_mid;
 	/* For each peer, how many chunks we may ask for in one request, minus one. */
@@ -240,12 +241,15 @@ void pbft_xfer_job_reject(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 
 /* ---- fetch_changes.c ---- */
 
-/* Return the batch since which to fetch the changes of @page, or 0 to fetch the page itself. */
-u64 pbft_xfer_changes_since(const struct pbft_xfer *x, u32 page);
+/*
+ * Return the batch since which to fetch the changes of @page, or 0 to fetch the page itself. @hedge
+ * says that another peer is slow to deliver.
+ */
+u64 pbft_xfer_changes_since(const struct pbft_xfer *x, u32 page, bool hedge);
 /* Free @j, and do not ask its peer for these changes again. pbft_xfer_advance() asks another. */
 void pbft_xfer_changes_failed(struct pbft_xfer *x, struct xfer_job *j);
 /* Return the size that the first @len bytes of changes announce, or 0 if it is impossible. */
-u32 pbft_xfer_changes_size(const struct pbft_xfer_hdr *h, u32 len);
+u32 pbft_xfer_changes_size(const struct pbft_tree_node *page, const struct pbft_xfer_hdr *h, u32 len);
 /* Like pbft_xfer_job_verify(). */
 int pbft_xfer_changes_verify(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 

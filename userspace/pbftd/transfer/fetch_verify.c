@@ -150,6 +150,7 @@ void pbft_xfer_job_reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	/* Our own records may be at fault, so the peer is avoided only for a while. */
 	if (j->level == XFER_CHANGES_LEVEL) {
 		pbft_xfer_pause_peer(x, j->peer, now);
+		x->doubted |= BIT_ULL(j->peer);
 		pbft_xfer_changes_failed(x, j);
 		return;
 	}

@@ -176,7 +176,10 @@ static int seek_staged(struct pbft_page_reader *r, const struct pbft_page_entry 
 	return 0;
 }
 
-/* Set the value of @e to the one that its key has in our version of the page. */
+/*
+ * Set the value of @e to the one that its key has in our version of the page. Return 1 if that is
+ * from an earlier change, 0 if it is from the base, or -errno.
+ */
 static int look_up(struct update *u, struct pbft_page_entry *e)
 {
 	MDB_val v = { 0 };
@@ -188,7 +191,7 @@ static int look_up(struct update *u, struct pbft_page_entry *e)
 		return err;
 	if (u->earlier.at.key && !compare(&u->earlier.at, e)) {
 		*e = u->earlier.at;
-		return advance(&u->earlier);
+		return advance(&u->earlier) ?: 1;
 	}
 	if (u->patch.base == PBFT_PATCH_LOCAL) {
 		err = pbft_store_get(u->st, u->st->txn, u->st->kv, e->key, e->klen, &v);
@@ -215,19 +218,30 @@ static int change_sum(struct update *u, const struct pbft_page_entry *e, bool re
 	       pbft_store_no_memory(u->st, "the fetched changes") : 0;
 }
 
+/* A change that does nothing is dropped, because a peer could invent any number of them. */
+static int apply(struct update *u, const struct pbft_page_entry *new)
+{
+	struct pbft_page_entry old = *new;
+	const int earlier = look_up(u, &old);
+
+	if (earlier < 0)
+		return earlier;
+	if (old.value && new->value ? old.vlen == new->vlen && !memcmp(old.value, new->value, old.vlen) :
+				      old.value == new->value)
+		return earlier ? keep(u, new) : 0;
+	return change_sum(u, &old, true) ?: change_sum(u, new, false) ?: keep(u, new);
+}
+
 static int merge(struct update *u, const u8 *data, u32 len)
 {
 	struct changes c;
 	int err;
 
 	for (err = begin(&c, data, len); !err && c.at.key; err = err ?: advance(&c)) {
-		struct pbft_page_entry old = c.at;
-
 		/* A key of another page might leave this sum unchanged, and undo that page's patch. */
 		if (pbft_tree_page_of(u->st->paging, PBFT_SPACE_KV, c.at.key, c.at.klen) != u->page)
 			return -EBADMSG;
-		err = look_up(u, &old) ?: change_sum(u, &old, true) ?: change_sum(u, &c.at, false) ?:
-		      keep(u, &c.at);
+		err = apply(u, &c.at);
 	}
 	while (!err && u->earlier.at.key)
 		err = keep(u, &u->earlier.at) ?: advance(&u->earlier);
