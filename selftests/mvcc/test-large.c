@@ -346,6 +346,42 @@ static void open_paused(struct direct_watch *w, const char *key, s64 start)
 	pbft_mvcc_watch_pause(w->w, true);
 }
 
+/* A watch appears while an ordered poll passes over two deletions for one page. */
+static void two_unwatched_deletions(void)
+{
+	struct direct_watch low, high, inside;
+	bool complete = true;
+	s64 before;
+
+	open_version_4();
+	fill('m', MANY, 7, 0);
+	fill('p', MANY, 7, 0);
+	before = direct_revision();
+	direct.ticking = false;
+	CALL(PBFT_MVCC_DELETE, RANGE("m", "n"));
+	CALL(PBFT_MVCC_DELETE, RANGE("p", "q"));
+	PUT("z", "");
+	direct.reads_fail = true;
+	for (u32 trips = 0; trips < 12; trips++) {
+		open_paused(&inside, "m017000", before + 1);
+		open_paused(&low, "a", before + 1);
+		open_paused(&high, "z", before + 1);
+		direct_run(NSEC_PER_SEC);
+		pbft_mvcc_watch_pause(low.w, false);
+		pbft_mvcc_watch_pause(high.w, false);
+		for (u32 i = 0; i < trips; i++)
+			pbft_mvcc_poll(direct.m, 0);
+		pbft_mvcc_watch_pause(inside.w, false);
+		direct_run(NSEC_PER_SEC);
+		complete &= inside.events == 1 && high.events == 1;
+		pbft_mvcc_watch_close(low.w);
+		pbft_mvcc_watch_close(high.w);
+		pbft_mvcc_watch_close(inside.w);
+	}
+	ok(complete, "a resumed watch misses no event of the first of two deletions");
+	direct_close();
+}
+
 /* A watch appears after each number of round trips, while a poll passes over its deleted keys. */
 static void unwatched_deletion(void)
 {
@@ -459,6 +495,7 @@ int main(void)
 	large_leases();
 	nobody_waits();
 	unwatched_deletion();
+	two_unwatched_deletions();
 	long_lease();
 	switch_while_counting();
 	restored_revisions();

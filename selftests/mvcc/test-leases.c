@@ -353,6 +353,29 @@ static void estimates_differ(void)
 	direct_close();
 }
 
+/* Voter 1 was down for a minute of the sleep, and voter 3 is Byzantine. Voter 2 is a little slow. */
+static void stale_estimate(void)
+{
+	const u64 sleep = 1ull << PBFT_TICK_TIME_BITS;
+	struct pbft_ticker t = { .phase = 1, .estimate = 2 * SEC };
+
+	open_with_long_lease();
+	idle(2 * SEC);
+	direct.ticking = false;
+	pbft_ticker_begin(&t, fake_now, DIRECT_TIMEOUT, true);
+	for (u32 i = 0; i < 20 && direct.clock.phase == 1; i++) {
+		direct_tick(1, pbft_ticker_send(&t, fake_now));
+		pbft_ticker_answered(&t, fake_now, &direct.clock);
+		if (!i)
+			direct_tick(3, sleep + 1);
+		if (i < 2)
+			direct_tick(2 * i, sleep + 62000);
+	}
+	ok(direct.clock.phase == 2 && direct.clock.time == 62000,
+	   "a restarted voter and a Byzantine one do not make the clock lose a sleep");
+	direct_close();
+}
+
 /* Like never_early(), but each grant finds the clock asleep, or about to sleep or wake. */
 static void never_early_in_sleeps(void)
 {
@@ -554,6 +577,7 @@ int main(void)
 	sleeping();
 	outage_in_a_sleep();
 	estimates_differ();
+	stale_estimate();
 	never_early_in_sleeps();
 	estimates();
 	restarts();

@@ -143,7 +143,10 @@ static void decode_events(struct mvcc_poller *f, struct mvcc_reader *r)
 	f->cursor = mvcc_copy(&f->arena, cursor);
 }
 
-/* Pass over the rest of a large deletion if it lies between the watches, so that they do not wait. */
+/*
+ * Pass over the rest of a large deletion if it lies between the watches, so that they do not wait. A
+ * page remembers one such range, so a second deletion in the same page is listed.
+ */
 static void skip_unwatched(struct mvcc_poller *f)
 {
 	struct mvcc_reader r = { f->cursor.data, f->cursor.len, false };
@@ -151,7 +154,7 @@ static void skip_unwatched(struct mvcc_poller *f)
 	const struct mvcc_range rest = mvcc_get_range(&r, PBFT_MVCC_LONG_KEY_MAX);
 	struct pbft_mvcc_watch *w;
 
-	if (!mvcc_get_done(&r))
+	if (!mvcc_get_done(&r) || f->skipped.end.len)
 		return;
 	list_for_each_entry(w, &f->task.m->watches->all, node)
 		if (w->cursor.live && mvcc_overlaps(&w->range, &rest))

@@ -17,6 +17,7 @@
 #define OUTAGE	3
 #define GRACE	10
 #define LEAD	(PBFT_TICK_LEAD * NSEC_PER_MSEC)
+#define PROMPTS		4	/* ticks for which a stale voter lets the others end a sleep */
 
 void pbft_ticker_begin(struct pbft_ticker *t, u64 now, u64 timeout, bool leases)
 {
@@ -62,6 +63,12 @@ u64 pbft_ticker_send(struct pbft_ticker *t, u64 now)
 {
 	advance(t, now);
 	t->sent_at = now;
+	/*
+	 * Our estimate lacks the time that we have missed. With a Byzantine one it could end the sleep
+	 * and keep the clock behind. So first send 0, which makes the others report but does not count.
+	 */
+	if (pbft_ticker_sleeps(t) && t->owed && t->prompts++ < PROMPTS)
+		return t->phase << PBFT_TICK_TIME_BITS;
 	return t->phase << PBFT_TICK_TIME_BITS | t->estimate / NSEC_PER_MSEC;
 }
 
@@ -96,6 +103,7 @@ static void update_phase(struct pbft_ticker *t, const struct pbft_lease_clock *c
 		t->estimate = missed ? 0 : min(t->estimate, c->since * NSEC_PER_MSEC + LEAD);
 	t->phase = c->phase;
 	t->owed = pbft_ticker_sleeps(t) && (t->owed || missed);
+	t->prompts = t->owed ? t->prompts : 0;
 	t->alarm = min(c->deadline - margin, c->since + PBFT_SLEEP_MAX) * NSEC_PER_MSEC;
 }
 

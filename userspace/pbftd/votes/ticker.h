@@ -38,6 +38,7 @@ struct pbft_ticker {
 	 * woken, because only then do we learn the time that we have missed.
 	 */
 	bool owed;
+	u32 prompts;		/* ticks that we have sent in this sleep while @owed */
 };
 
 /*
