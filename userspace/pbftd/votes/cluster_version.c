@@ -79,9 +79,10 @@ static int propose_highest(struct pbft_proposal *p, const struct pbft_cluster_ve
 
 	if (err)
 		return err;
-	if (l->looked && enabled > l->enabled)
+	/* Name each version, because a script may wait for one that a new cluster passes at once. */
+	for (next = max_t(u32, l->enabled + 1, PBFT_VERSION_UNANIMOUS); l->looked && next <= enabled; next++)
 		pbft_log(LOG_NOTICE, "the cluster version is now %u; older releases can no longer use this database",
-			 enabled);
+			 next);
 	l->looked = true;
 	l->enabled = enabled;
 	if (enabled >= PBFT_CLUSTER_VERSION_MAX)
