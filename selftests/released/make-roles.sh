@@ -47,7 +47,7 @@ for size in 496 497 1000 2044 4092; do tenant put "own/$(printf "%0${size}d" 1)"
 tenant put "own/$(printf %04092d 2)" "$(seq 20000)"
 tenant lease grant 1000000 >lease.tenant
 operator lease grant 1000000 >lease.operator
-sleep 3		# from cluster version 4 on, the lease clock falls asleep
+sleep 15	# the compaction ends, and from cluster version 4 on the lease clock falls asleep
 tenant put --lease "$(cat lease.tenant)" "own/leased/$(printf %0600d 0)" 3
 operator --json range '' --prefix >range.expected
 # Few long keys make a deletion large, and they compress well.
