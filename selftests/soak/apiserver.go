@@ -360,7 +360,8 @@ func check() {
 
 func main() {
 	log.SetFlags(0)
-	etcd = must(clientv3.New(clientv3.Config{Endpoints: []string{os.Args[1]}}))
+	// DialTimeout also limits the wait for a lease's first renewal, by default to five seconds.
+	etcd = must(clientv3.New(clientv3.Config{Endpoints: os.Args[1:2], DialTimeout: time.Minute}))
 	size, rate, seed := must(strconv.Atoi(os.Args[2])), must(strconv.Atoi(os.Args[3])),
 		must(strconv.ParseInt(os.Args[4], 10, 64))
 	random := rand.New(rand.NewSource(seed))
