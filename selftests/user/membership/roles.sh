@@ -22,7 +22,7 @@ check_is "members shows the rules" "$(roles)" "$shown client 100 "
 ctl members --json
 check "and so does its JSON" python3 -c 'import json
 m = json.load(open("out"))
-assert m["cluster_version"] == 3 and m["unrestricted"] == [100]
+assert m["cluster_version"] == 4 and m["unrestricted"] == [100]
 assert m["roles"] == [dict(name="pg", read=["/a%20%23%C3%A9"], write=["/pg/"], clients=[1002])]'
 
 { app put /a secret && app put '/a #é1' shared; } || bail "the operator cannot write"

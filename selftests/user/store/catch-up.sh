@@ -19,7 +19,7 @@ again() { rm -f status.3; run 3 --status status.3; }
 # fetched_little: replica 3 has installed a state, for which it has received few bytes
 fetched_little()
 {
-	votes 3 && within 120 installed || return
+	within 120 installed && within 120 votes 3 || return
 	bytes=$(sed -n '/"pages_patched"/,$s/^ *"bytes": \([0-9]*\).*/\1/p' status.3 | head -n 1)
 	echo "# $bytes bytes, $(field 3 pages_patched) pages patched"
 	[ "$(field 3 pages_patched)" -gt 0 ] && [ "$bytes" -lt $((STATE / 10)) ] &&

@@ -108,6 +108,42 @@ static bool expects_prefix(const char *text, size_t len)
 	return expects;
 }
 
+static bool applies(const char *text, size_t len, const struct pbft_cluster *c)
+{
+	struct pbft_cluster *now = NULL, *next = NULL;
+	char why[PBFT_REFUSAL_MAX];
+	struct pbft_change ch;
+	const bool valid = !pbft_change_parse(&ch, text, len, why) &&
+			   !pbft_change_apply(&ch, c, 1, &now, &next, why);
+
+	pbft_change_free(&ch);
+	if (valid) {
+		pbft_cluster_close(now);
+		pbft_cluster_close(next);
+	}
+	return valid;
+}
+
+/*
+ * init raises two settings above their defaults, and they may not fit a lower Window or BatchBytes.
+ * If the user has not named them, add the steps that restore the defaults. Return the new length.
+ */
+static size_t restore_defaults(char text[STEPS_BYTES], size_t len, const struct pbft_cluster *c)
+{
+	const u32 named = (strcasestr(text, "CheckpointInterval") ? 1 : 0) |
+			  (strcasestr(text, "InlineMax") ? 2 : 0);
+
+	for (u32 steps = 0; steps < 4; steps++) {
+		const size_t end = len + snprintf(text + len, STEPS_BYTES - len, "%s%s",
+						  steps & 1 ? "\nset CheckpointInterval=64" : "",
+						  steps & 2 ? "\nset InlineMax=1024" : "");
+
+		if (!(steps & named) && end < STEPS_BYTES && applies(text, end, c))
+			return end;
+	}
+	return len;
+}
+
 static int compose(const struct command *cmd, struct pbft_change *ch, const struct pbft_cluster *c,
 		   const char **words)
 {
@@ -125,6 +161,7 @@ static int compose(const struct command *cmd, struct pbft_change *ch, const stru
 	}
 	if (len >= sizeof(text))
 		return failed(cmd, "a change has at most %zu bytes: split it in two", sizeof(text) - 1);
+	len = restore_defaults(text, len, c);
 	return pbft_change_parse(ch, text, len, why) ? usage_error(cmd, "%s", why) : 0;
 }
 
