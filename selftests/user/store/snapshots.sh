@@ -46,8 +46,14 @@ check "verify refuses the cluster file of another cluster" \
 # Replica 3 commits its database after each batch. After these writes it must therefore rebuild the
 # state of the last checkpoint from its undo log.
 kv 100 del key7 && kv 100 put key8 changed && kv 100 put added 1 && kv 100 put zz 1 && caught_up
-"$bin/pbftctl" snapshot save ./db.3 - --last-checkpoint 2>/dev/null | snap verify -
-check "another replica gives the same snapshot, through a pipe" [ "$(value snapshot)" = "$first_id" ]
+# A slow save repeats its request, so the last checkpoint may be a later one than that of "first".
+same_snapshot()
+{
+	snap save ./db.1 last --last-checkpoint && last_id=$(value snapshot) &&
+		"$bin/pbftctl" snapshot save ./db.3 - --last-checkpoint 2>/dev/null | snap verify - &&
+		[ "$(value snapshot)" = "$last_id" ]
+}
+check "another replica gives the same snapshot, through a pipe" within 60 same_snapshot
 check "save fails on a full disk" refuses 'No space left' save ./db.0 /dev/full --last-checkpoint
 mkdir volume && : >volume/file && ln -s volume/file link
 snap save ./db.0 link --last-checkpoint && [ -L link ] && snap verify volume/file
