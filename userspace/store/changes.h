@@ -20,7 +20,7 @@
 /* The same for changes that lead to @page. Beyond this, the page itself is cheaper to fetch. */
 static inline u32 pbft_changes_max(const struct pbft_tree_node *page)
 {
-	return min_t(u64, 2 * page->size + 4096, PBFT_CHANGES_MAX);
+	return min_t(u64, page->size * 2 + 4096, PBFT_CHANGES_MAX);
 }
 
 /* ---- the key log (key_log.c) ------------------------------------------------ */
