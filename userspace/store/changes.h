@@ -26,7 +26,7 @@ static inline u32 pbft_changes_max(const struct pbft_tree_node *page)
 /* ---- the key log (key_log.c) ------------------------------------------------ */
 
 /* Note that the open transaction writes @key in @page. Return 0 or -ENOMEM. */
-int pbft_key_log_add(struct pbft_store *st, u32 page, const MDB_val *key);
+int pbft_key_log_add(struct pbft_store *st, u32 page, const struct MDB_val *key);
 /* Write the noted keys to the database. Call this just before st->head is committed. */
 int pbft_key_log_save(struct pbft_store *st);
 /* Let the log begin anew with the next commit, because keys change without being noted. */
