@@ -25,6 +25,19 @@ ok $? "the example sees its own writes"
 [ "$(python3 "$examples/coordinate_async.py" | grep -c 'has led')" -eq 3 ]
 ok $? "the asyncio example elects three leaders"
 
+stop_all
+long=$(printf %0600d 0)
+for call in 'pbft.Client(timeout=1).put(key, "")' \
+	'asyncio.run(pbft.AsyncClient(timeout=1).get(key))'; do
+	check "in an outage, a long key is not blamed: $call" exits 1 '^pbft.errors.Timeout' \
+		python3 -c "import asyncio, pbft; key = '$long'; $call"
+done
+printf '%s\t1\n' "$long" >long
+seconds=1
+check "nor by pbft-kv put" exits 3 'no answer' kv 100 put "$long" 1
+check "nor by pbft-kv load" exits 3 'no answer' kv 100 load long
+seconds=
+
 # audit NAME SERVICE: start a new cluster with this ledger service, and check the output of
 # auditor.py.
 audit()

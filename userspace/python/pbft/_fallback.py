@@ -13,11 +13,10 @@ from typing import Callable, Generic, Optional, SupportsIndex, TypeVar
 from . import _kv, _structs, mvcc
 from ._bytes import Data, to_bytes
 from ._coordinator import Coordinator, Steps
-from .errors import Error, Refused
+from .errors import Refused, UnexpectedAnswer
 
 T = TypeVar("T")
 
-_PROBE = 5                              # timeout in seconds of the probe for the service mvcc
 _PAGE = 256                             # keys that one request lists
 
 
@@ -26,15 +25,18 @@ def is_needed(error: Exception) -> bool:
     return isinstance(error, Refused) and error.result == b"\3\5"
 
 
-def check_service(owner: Coordinator, error: Exception) -> Steps[None]:
-    """Raise `error`, unless the failed operation should be retried as an mvcc request."""
+def check_service(owner: Coordinator, error: Exception, timeout: Optional[float]) -> Steps[None]:
+    """Raise `error`, unless the failed operation should be retried as an mvcc request.
+
+    Only the cluster knows which limits apply. If it does not answer, that is the error.
+    """
     if is_needed(error):
         return
     if not isinstance(error, ValueError):
         raise error
     try:
-        yield from owner.revision(_PROBE)
-    except Error:
+        yield from owner.revision(timeout)
+    except (Refused, UnexpectedAnswer):
         raise error from None
 
 

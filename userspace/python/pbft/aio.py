@@ -227,7 +227,7 @@ class AsyncClient:
         return await self._drive(lambda owner: plan.steps(owner, self.timeout))
 
     async def _check_service(self, error: Exception) -> None:
-        await self._drive(lambda owner: _fallback.check_service(owner, error))
+        await self._drive(lambda owner: _fallback.check_service(owner, error, self.timeout))
 
     async def _request(self, request: MvccRequest) -> Result:
         return await self._drive(lambda owner: owner.run(request, self.timeout))

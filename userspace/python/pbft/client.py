@@ -224,7 +224,7 @@ class Client:
         return self._drive(lambda owner: plan.steps(owner, self.timeout))
 
     def _check_service(self, error: Exception) -> None:
-        self._drive(lambda owner: _fallback.check_service(owner, error))
+        self._drive(lambda owner: _fallback.check_service(owner, error, self.timeout))
 
     def _request(self, request: MvccRequest) -> Result:
         return self._drive(lambda owner: owner.run(request, self.timeout))

@@ -45,11 +45,15 @@ int mvcc_request(struct tool *t, const struct pbft_mvcc_request *rq, struct pbft
 	return mvcc_exit_status(t, err);
 }
 
-bool runs_mvcc(struct tool *t, u64 timeout)
+bool may_run_mvcc(struct tool *t)
 {
 	const struct pbft_mvcc_request status = { .type = PBFT_MVCC_STATUS };
+	const bool shown = waiting(t);
+	const int err = t->mvcc ? pbft_mvcc_call(t->mvcc, &status, t->timeout, NULL) :
+				  PBFT_MVCC_OTHER_SERVICE;
 
-	return t->mvcc && !pbft_mvcc_call(t->mvcc, &status, timeout, NULL);
+	waited(shown);
+	return err <= 0;
 }
 
 /* ---- arguments and output ------------------------------------------------------------- */

@@ -7,19 +7,17 @@
 
 #include "tool.h"
 
-/*
- * Only the service mvcc accepts keys and values beyond the limits of <pbft/kv.h>. Wait this long
- * for the cluster to confirm that it runs mvcc, before reporting a usage error.
- */
-#define PROBE_NS	(5 * 1000000000ull)
-
 const char *mvcc_error_text(struct tool *t, int err);
 /* Report @err unless it is 0, and return the matching exit status. */
 int mvcc_exit_status(struct tool *t, int err);
 /* Run one request, and report its failure. The caller frees *@res; @res may be NULL. */
 int mvcc_request(struct tool *t, const struct pbft_mvcc_request *rq, struct pbft_mvcc_response **res);
-/* Ask whether the cluster runs the service mvcc. Wait at most @timeout; 0 means no limit. */
-bool runs_mvcc(struct tool *t, u64 timeout);
+/*
+ * Ask whether the cluster runs the service mvcc, which alone accepts keys and values beyond the limits
+ * of <pbft/kv.h>. Return true also if it does not answer, so that the next request reports the outage
+ * and the user is not blamed for a size.
+ */
+bool may_run_mvcc(struct tool *t);
 
 /* Set the range of @rq from KEY [END] and --prefix. @buf must live as long as @rq. */
 bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_request *rq,

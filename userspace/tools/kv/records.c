@@ -34,7 +34,7 @@ enum next records_found(struct records *r, struct record *out, const u8 *key, si
 	size_t key_max = PBFT_KV_KEY_MAX, value_max = PBFT_KV_VALUE_MAX;
 
 	if (!r->needs_mvcc && (klen > key_max || vlen > value_max) && r->parse != records_parse_dpkg)
-		r->needs_mvcc = runs_mvcc(r->tool, PROBE_NS);
+		r->needs_mvcc = may_run_mvcc(r->tool);
 	if (r->needs_mvcc) {
 		key_max = PBFT_MVCC_LONG_KEY_MAX;
 		value_max = PBFT_MVCC_VALUE_MAX;

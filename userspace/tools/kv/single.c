@@ -104,11 +104,11 @@ static int ask_code(struct tool *t, int len, const char *no)
 
 /*
  * Return true if the operation must be sent in mvcc's encoding: the key-value store's encoder has
- * refused its size (@len < 0), @key is not empty, and the cluster runs mvcc.
+ * refused its size (@len < 0), @key is not empty, and the cluster may run mvcc.
  */
 static bool require_mvcc(struct tool *t, int len, const char *key)
 {
-	return len < 0 && *key && runs_mvcc(t, PROBE_NS);
+	return len < 0 && *key && may_run_mvcc(t);
 }
 
 /*
@@ -294,7 +294,7 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 		 * large for LIST. Also switch when dumping a cluster that runs the mvcc service,
 		 * because LIST does not show the keys' leases.
 		 */
-		if (a.needs_mvcc || (good && values && !last_len && runs_mvcc(t, t->timeout))) {
+		if (a.needs_mvcc || (good && values && !last_len && may_run_mvcc(t))) {
 			free(a.data);
 			good = !mvcc_dump(t, &dump, prefix, (struct pbft_slice){ last, last_len },
 					  values);
