@@ -57,7 +57,8 @@ u64 pbft_patch_since(const struct pbft_store *st, u32 page);
  */
 int pbft_patch_add(struct pbft_store *st, u32 page, u64 seq, const struct pbft_tree_node *want,
 		   const u8 *data, u32 len);
-/* What the patch that turns a page into a wanted one applies to. */
+
+/* The version of a page to which a patch applies: that in our state, or one that was fetched. */
 enum pbft_patch_base {
 	PBFT_PATCH_NONE,	/* there is no such patch */
 	PBFT_PATCH_LOCAL,

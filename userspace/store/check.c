@@ -166,12 +166,8 @@ struct rollback {
 static int change_sum(struct rollback *b, u32 page, const MDB_val *key, const MDB_val *val,
 		      bool remove)
 {
-	struct pbft_digest vhash;
-	struct pbft_delta d;
-
-	pbft_value_digest(&vhash, val->mv_data, val->mv_size);
-	d = pbft_delta_of(page, key->mv_data, key->mv_size, val->mv_size, &vhash, remove);
-	return pbft_summed_update(&b->page[page], &b->expander, &d);
+	return pbft_summed_change(&b->page[page], &b->expander, page, key->mv_data, key->mv_size,
+				  val->mv_data, val->mv_size, remove);
 }
 
 /* Replace a key's present entry in its page's hash with the earlier entry @r. */

@@ -12,7 +12,7 @@
 
 /*
  * The log takes a sixteenth of the state's size, within these bounds. A larger state takes longer to
- * fetch, and the log must outlast that. But a request scans the log, in up to 20 ms at LOG_MAX.
+ * fetch, and the log must outlast that. But each request for changes scans the log.
  */
 #define LOG_SHARE	16
 #define LOG_MIN		(1ull << 20)
@@ -41,10 +41,8 @@ struct chunk {
 
 static void chunk_key(u8 key[16], u64 seq, u64 number)
 {
-	pbft_be32(key, seq >> 32);
-	pbft_be32(key + 4, seq);
-	pbft_be32(key + 8, number >> 32);
-	pbft_be32(key + 12, number);
+	pbft_be64(key, seq);
+	pbft_be64(key + 8, number);
 }
 
 static int load_range(struct pbft_store *st, MDB_txn *txn, struct range *r)
@@ -116,8 +114,7 @@ static int trim(struct pbft_store *st, struct range *r)
 		return pbft_store_fail(st, "shorten the key log", rc);
 	while (!rc && is_too_long(st) && !(rc = mdb_cursor_get(cur, &k, &v, MDB_FIRST))) {
 		if (k.mv_size >= sizeof(u64))
-			r->floor = cpu_to_le64((u64)pbft_be32_get(k.mv_data) << 32 |
-					       pbft_be32_get((u8 *)k.mv_data + 4));
+			r->floor = cpu_to_le64(pbft_be64_get(k.mv_data));
 		rc = mdb_cursor_del(cur, 0);
 	}
 	mdb_cursor_close(cur);

@@ -27,6 +27,17 @@ void pbft_value_digest(struct pbft_digest *out, const void *data, u32 len)
 	pbft_hash(out, iov, ARRAY_SIZE(iov));
 }
 
+int pbft_summed_change(struct pbft_summed *s, struct pbft_expander *x, u32 page, const void *key,
+		       u32 klen, const void *value, u32 vlen, bool remove)
+{
+	struct pbft_digest vhash;
+	struct pbft_delta d;
+
+	pbft_value_digest(&vhash, value, vlen);
+	d = pbft_delta_of(page, key, klen, vlen, &vhash, remove);
+	return pbft_summed_update(s, x, &d);
+}
+
 void pbft_leaf_key(struct pbft_leaf_key *k, u32 page, const void *key, u32 klen)
 {
 	pbft_be16(k->b, page);

@@ -147,6 +147,17 @@ static inline u32 pbft_be32_get(const u8 *p)
 	return (u32)p[0] << 24 | (u32)p[1] << 16 | (u32)p[2] << 8 | p[3];
 }
 
+static inline void pbft_be64(u8 *p, u64 v)
+{
+	pbft_be32(p, v >> 32);
+	pbft_be32(p + 4, v);
+}
+
+static inline u64 pbft_be64_get(const u8 *p)
+{
+	return (u64)pbft_be32_get(p) << 32 | pbft_be32_get(p + 4);
+}
+
 /*
  * Build the key of the stored reply to request @t: the client id, then @t modulo the window size.
  */
@@ -158,6 +169,9 @@ static inline void pbft_reply_key(u8 key[5], u32 client, u64 t)
 
 void pbft_leaf_key(struct pbft_leaf_key *k, u32 page, const void *key, u32 klen);
 void pbft_value_digest(struct pbft_digest *out, const void *data, u32 len);
+/* Add an entry to the hash @s of its page, or remove it. Return 0 or -ENOMEM. */
+int pbft_summed_change(struct pbft_summed *s, struct pbft_expander *x, u32 page, const void *key,
+		       u32 klen, const void *value, u32 vlen, bool remove);
 
 /* One entry of an encoded page, as pbft_page_next() returns it. */
 struct pbft_page_entry {

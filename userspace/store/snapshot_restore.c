@@ -319,11 +319,6 @@ static int add_snapshot(struct restore *re, u64 seq, const MDB_val *v)
 	return 0;
 }
 
-static u64 be64_get(const u8 *p)
-{
-	return (u64)pbft_be32_get(p) << 32 | pbft_be32_get(p + 4);
-}
-
 static int add_record(struct restore *re, const MDB_val *k, const MDB_val *v)
 {
 	const u8 *key = k->mv_data;
@@ -333,8 +328,8 @@ static int add_record(struct restore *re, const MDB_val *k, const MDB_val *v)
 		return -EBADMSG;
 	part = pbft_be32_get(key + 8);
 	if (!part)
-		return add_snapshot(re, be64_get(key), v);
-	if (!re->n || re->found[re->n - 1].seq != be64_get(key) ||
+		return add_snapshot(re, pbft_be64_get(key), v);
+	if (!re->n || re->found[re->n - 1].seq != pbft_be64_get(key) ||
 	    part != re->part + 1)
 		return -EBADMSG;
 	return add_chunk(re, v);

@@ -21,8 +21,7 @@
 
 static void undo_key(u8 key[PBFT_UNDO_KEY], u64 seq, u32 part)
 {
-	pbft_be32(key, seq >> 32);
-	pbft_be32(key + 4, seq);
+	pbft_be64(key, seq);
 	pbft_be32(key + 8, part);
 }
 

@@ -67,6 +67,17 @@ void db_restore(const struct fuzz_db *db)
 	close(fd);
 }
 
+struct pbft_store *db_open(const struct fuzz_db *db)
+{
+	struct pbft_store_opts opts = db_options(db, false, false);
+	char err[PBFT_ERR_MAX];
+	struct pbft_store *st;
+
+	db_restore(db);
+	fuzz_check(!pbft_apply_open(&st, &opts, err, sizeof(err)), "%s", err);
+	return st;
+}
+
 static void read_back(struct fuzz_db *db)
 {
 	char path[128];

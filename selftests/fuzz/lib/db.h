@@ -26,6 +26,8 @@ void db_make_dir(struct fuzz_db *db);
 /* Create a database that has executed @batches batches of one request each, with checkpoints. */
 void db_make(struct fuzz_db *db, u32 batches);
 void db_restore(const struct fuzz_db *db);
+/* Restore the database, and open it. */
+struct pbft_store *db_open(const struct fuzz_db *db);
 
 struct pbft_store_opts db_options(const struct fuzz_db *db, bool check, bool read_only);
 

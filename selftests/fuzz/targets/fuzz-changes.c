@@ -16,17 +16,6 @@
 static struct fuzz_db source_db = { .summed = true }, sink_db = { .summed = true };
 static u32 keys[KEYS];
 
-static struct pbft_store *open_store(const struct fuzz_db *db)
-{
-	struct pbft_store_opts opts = db_options(db, false, false);
-	char err[PBFT_ERR_MAX];
-	struct pbft_store *st;
-
-	db_restore(db);
-	fuzz_check(!pbft_apply_open(&st, &opts, err, sizeof(err)), "%s", err);
-	return st;
-}
-
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
 	db_make(&source_db, 0);
@@ -110,7 +99,7 @@ static void checkpoint(struct pbft_store *st)
 
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 {
-	struct pbft_store *source = open_store(&source_db), *sink = open_store(&sink_db);
+	struct pbft_store *source = db_open(&source_db), *sink = db_open(&sink_db);
 	struct fuzz_in in = { data, size };
 	u32 together = 1 + fuzz_below(&in, 16);
 	bool current = false;

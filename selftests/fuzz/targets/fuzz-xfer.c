@@ -46,17 +46,6 @@ static struct datagram fetcher_queue[QUEUE], server_queue[QUEUE];
 static struct pbft_store *source[2];
 static struct pbft_digest source_root[2];
 
-static struct pbft_store *open_store(const struct fuzz_db *db)
-{
-	struct pbft_store_opts opts = db_options(db, false, false);
-	char err[PBFT_ERR_MAX];
-	struct pbft_store *st;
-
-	db_restore(db);
-	fuzz_check(!pbft_apply_open(&st, &opts, err, sizeof(err)), "%s", err);
-	return st;
-}
-
 static void close_source(void)
 {
 	pbft_store_close(source[0]);
@@ -70,7 +59,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 		ahead[i].summed = i;
 		db_make(&behind[i], BEHIND);
 		db_make(&ahead[i], AHEAD);
-		source[i] = open_store(&ahead[i]);
+		source[i] = db_open(&ahead[i]);
 		fuzz_check(!pbft_store_checkpoint(source[i], &source_root[i]), "%s", source[i]->err);
 	}
 	atexit(close_source);
@@ -281,7 +270,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	u32 mtu = choice & 1 ? 512 : MTU, i;
 
 	the_run = &r;
-	side_start(&r.fetcher, open_store(&behind[summed]), fetcher_queue, mtu);
+	side_start(&r.fetcher, db_open(&behind[summed]), fetcher_queue, mtu);
 	side_start(&r.server, source[summed], server_queue, mtu);
 	r.root = source_root[summed];
 	r.head = source[summed]->head;

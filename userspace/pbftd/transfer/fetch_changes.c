@@ -3,9 +3,10 @@
  * Fetches the changes of a page (store/changes.h) instead of the page, and decides when to give up.
  *
  * A peer fails if it has no changes to offer, or if they do not verify. That need not be its fault,
- * because our own records may be wrong. As long as only Byzantine peers can have failed, we insist on
- * the changes, so those cannot cause a fetch of the page. After that, all remaining peers may be
- * Byzantine. They still get their turn, but we do not wait for one that has already let us down.
+ * because our own records may be wrong. While so few peers have failed that all may be Byzantine, we
+ * ask the next one, so that Byzantine peers cannot force a fetch of the whole page. Once a correct
+ * peer must have failed, the remaining ones are still asked, except those that have not answered
+ * lately. Then the page is fetched.
  */
 #include <errno.h>
 #include <linux/unaligned.h>

@@ -41,7 +41,7 @@
 #define XFER_STAGE_BYTES	(16ull << 20)	/* commit after this many bytes of fetched pages */
 /* The level of jobs and cache entries for a page's changes. Datagrams have the page's level. */
 #define XFER_CHANGES_LEVEL	6
-/* The changes follow their total size as le32, which no certified node tells. */
+/* The tree does not give the size of a page's changes, so they begin with it, as le32. */
 #define XFER_CHANGES_HEAD	sizeof(__le32)
 
 enum xfer_chunk {

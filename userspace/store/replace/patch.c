@@ -207,15 +207,10 @@ static int look_up(struct update *u, struct pbft_page_entry *e)
 
 static int change_sum(struct update *u, const struct pbft_page_entry *e, bool remove)
 {
-	struct pbft_digest vhash;
-	struct pbft_delta d;
-
-	if (!e->value)
-		return 0;
-	pbft_value_digest(&vhash, e->value, e->vlen);
-	d = pbft_delta_of(u->page, e->key, e->klen, e->vlen, &vhash, remove);
-	return pbft_summed_update(&u->patch.sum, &u->st->sum.expander, &d) ?
-	       pbft_store_no_memory(u->st, "the fetched changes") : 0;
+	if (e->value && pbft_summed_change(&u->patch.sum, &u->st->sum.expander, u->page, e->key,
+					   e->klen, e->value, e->vlen, remove))
+		return pbft_store_no_memory(u->st, "the fetched changes");
+	return 0;
 }
 
 /* A change that does nothing is dropped, because a peer could invent any number of them. */
