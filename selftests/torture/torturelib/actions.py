@@ -241,27 +241,27 @@ def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
 def lying_peer(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> bool:
     """Stop a voter until it must fetch a state, and let another one lie to it about the changes.
 
-    Return False if the liar was never asked.
+    Return False if the Byzantine peer was never asked.
     """
     voters = monitor.members().voters
-    liar = rng.choice([m for m in voters if m.byzantine] or voters)
-    victim = rng.choice([m for m in voters if m is not liar])
-    monitor.log(f"{liar} lies about changes")
-    liar.set_forger("lying-pbftd")
+    peer = rng.choice([m for m in voters if m.byzantine] or voters)
+    victim = rng.choice([m for m in voters if m is not peer])
+    monitor.log(f"{peer} lies about changes")
+    peer.set_forger("lying-pbftd")
     monitor.settle()
     monitor.log(f"{victim} is stopped, and falls behind")
     victim.kill()
     # Peers keep their log for one window below the stable checkpoint.
     status: dict[str, Any] = {}
-    monitor.wait(f"the status of {liar}", lambda: status.update(liar.status()) or "h" in status)
+    monitor.wait(f"the status of {peer}", lambda: status.update(peer.status()) or "h" in status)
     enough = status["h"] + 3 * status["config"]["window"]
     while monitor.digests.latest < enough and victim in monitor.members().voters:
         monitor.progress(20)
     victim.start()
     monitor.settle()
-    lies = liar.log.read_text(errors="replace").count("lying about the changes")
+    lies = peer.log.read_text(errors="replace").count("lying about the changes")
     monitor.log(f"{victim} has caught up beside {lies} lies")
-    liar.set_forger("")
+    peer.set_forger("")
     return lies > 0
 
 

@@ -33,14 +33,15 @@ DEFAULTS = {"mvcc", "byzantine", "read-only", "encrypt", "state-format-2", "admi
 # The probabilities of the features that only such a cluster has. "roles" includes long keys.
 INIT_OPTIONS = {"roles": 0.7, "upgrade": 0.4, "large-deletion": 0.4}
 # In a last episode of this action, a replica catches up while a peer lies about the changes.
-LIAR = "lying-peer"
-FEATURES = (INIT, *SERVICES, *MODELS, *OPTIONS, *INIT_OPTIONS, *FAULTS, *ACTIONS, EVIL, LIAR)
+LYING_PEER = "lying-peer"
+FEATURES = (INIT, *SERVICES, *MODELS, *OPTIONS, *INIT_OPTIONS, *FAULTS, *ACTIONS, EVIL,
+            LYING_PEER)
 
 REQUIRES = {"replace-after": "administrators", "membership": "administrators", "cut-off": INIT,
-            "invite": INIT, LIAR: "state-format-2", **dict.fromkeys(INIT_OPTIONS, INIT)}
+            "invite": INIT, LYING_PEER: "state-format-2", **dict.fromkeys(INIT_OPTIONS, INIT)}
 CONFLICTS = (
     SERVICES, MODELS,
-    ("crash", "wrong-results"), ("crash", EVIL), ("crash", LIAR),
+    ("crash", "wrong-results"), ("crash", EVIL), ("crash", LYING_PEER),
     # evil-replica has no daemon that could follow an epoch or relay for open clients.
     (EVIL, "administrators"), (EVIL, "open-clients"),
     # Replicas of the old release diverge after an automatic replacement with open clients.
@@ -158,5 +159,5 @@ def make(seed: int) -> Plan:
         episodes.insert(rng.randint(0, EPISODES), Episode(faults, "invite", rng.getrandbits(32)))
         features |= {name for name, share in INIT_OPTIONS.items() if rng.random() < share}
     if {"state-format-2", "byzantine"} <= features and rng.random() < 0.6:
-        episodes.append(Episode((), LIAR, rng.getrandbits(32)))
+        episodes.append(Episode((), LYING_PEER, rng.getrandbits(32)))
     return Plan(seed, frozenset(features), weights, tuple(episodes))

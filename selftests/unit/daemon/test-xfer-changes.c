@@ -111,7 +111,7 @@ static void test_peers(void)
 		{ "a slow peer", { SLOW } },
 		{ "a peer that drips garbage", { DRIP_CHANGES } },
 		{ "a silent peer", { SILENT } },
-		{ "a liar and an earlier release", { FALSE_PAGE, NO_CHANGES } },
+		{ "a Byzantine peer and an earlier release", { FALSE_PAGE, NO_CHANGES } },
 		{ "two peers of an earlier release", { NO_CHANGES, 0, NO_CHANGES } },
 	};
 
