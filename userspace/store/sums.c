@@ -9,6 +9,7 @@
  * sums. The sums of small pages are not stored at all, because they are quick to recompute.
  */
 #include <errno.h>
+#include <sys/mman.h>
 #include "sums.h"
 
 #define PAGES		PBFT_TREE_SPACE_PAGES
@@ -120,13 +121,16 @@ static void verify(struct pbft_store *st, struct pbft_sums *s, u32 page)
 
 int pbft_sums_load(struct pbft_store *st)
 {
+	void *sums;
 	int err;
 
 	if (st->sums)
 		return 0;
-	st->sums = calloc(1, sizeof(*st->sums));
-	if (!st->sums)
+	/* malloc() would keep these 8 MiB for ever after the scrub's thread has freed them. */
+	sums = mmap(NULL, sizeof(*st->sums), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	if (sums == MAP_FAILED)
 		return no_memory(st);
+	st->sums = sums;
 	err = st->summed && st->sums_db ? load_table(st, st->sums) : 0;
 	for (u32 page = 0; !err && page < PAGES; page++)
 		verify(st, st->sums, page);
@@ -137,9 +141,10 @@ int pbft_sums_load(struct pbft_store *st)
 
 void pbft_sums_free(struct pbft_store *st)
 {
-	if (st->sums)
-		pbft_expander_free(&st->sums->expander);
-	free(st->sums);
+	if (!st->sums)
+		return;
+	pbft_expander_free(&st->sums->expander);
+	munmap(st->sums, sizeof(*st->sums));
 	st->sums = NULL;
 }
 
