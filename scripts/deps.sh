@@ -10,7 +10,7 @@
 #   fuzz    clang and its sanitizers
 #   model   the model checker spin
 #   redis   what Redis' own tests need
-#   archives LMDB's tools, for the scripts in selftests/released
+#   archives LMDB's tools, for the soak and the scripts in selftests/released
 #   install what the tests of DKMS and package installation need
 #   deb     the tools that build Debian packages
 #   torture what `make torture` needs

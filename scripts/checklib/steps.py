@@ -228,7 +228,7 @@ STEPS = [
          each(one("torture-kernel", make("torture-kernel START=1"), vm=True))),
     Step("soak", ALL, "restarts and lost disks with 1 GB, and a small form with kernel replicas",
          each(one("soak", make("soak"), vm=True),
-              one("soak-kernel", make("soak-kernel"), vm=True)), "all", "check etcd"),
+              one("soak-kernel", make("soak-kernel"), vm=True)), "all", "check etcd archives"),
     Step("upgrade", ALL, "four VMs upgrade from the first release",
          each(one("upgrade", make("check-upgrade"), vm=True))),
     Step("hibernate", ALL, "a machine hibernates under load",

@@ -4,9 +4,9 @@
 //
 //	apiserver ENDPOINT BYTES WRITES-PER-SECOND SEED
 //
-// It fills the store with BYTES of values, and then prints a line each second with the writes,
-// the longest wait in ms and the bytes of the state. SIGTERM ends the load. It then checks the
-// history, and prints "checked".
+// It fills the store with BYTES of values, and ages it. It then prints a line each second with the
+// writes, the longest wait in ms and the bytes of the state. SIGTERM ends the load. It then checks
+// the history, and prints "checked".
 //
 // The cluster never has more faults than it tolerates, so any error is a failure. Hence the outcome
 // of each write is known, and the revisions give the order against which all reads are checked.
@@ -37,7 +37,8 @@ const (
 	smallest, largest = 100, 4096 // bytes of a value
 	perNamespace      = 500       // objects
 	perRequest        = 100       // objects that one request fills or lists
-	writers           = 16
+	fillers, writers  = 4, 16
+	age               = 2  // updates of each small object before the load begins, on average
 	eventTTL          = 15 // seconds
 	leaseReuse        = 5 * time.Second
 	master            = "/registry/masterleases/self"
@@ -163,18 +164,48 @@ func paced(perSecond float64, step func()) {
 	}
 }
 
-func fill(filler, fillers int) {
-	for first := filler * perRequest; first < objects; first += fillers * perRequest {
-		var puts []clientv3.Op
-		for i := first; i < first+perRequest; i++ {
-			puts = append(puts, clientv3.OpPut(name(i), string(value(name(i), 1))))
-		}
-		revision := must(etcd.Txn(ctx).Then(puts...).Commit()).Header.Revision
-		raise(&seen, revision)
-		for i := first; i < first+perRequest; i++ {
-			record(name(i), change{revision, 1})
+// store writes these objects in one transaction.
+func store(chosen []int) {
+	var puts []clientv3.Op
+	for _, i := range chosen {
+		puts = append(puts, clientv3.OpPut(name(i), string(value(name(i), 1))))
+	}
+	revision := must(etcd.Txn(ctx).Then(puts...).Commit()).Header.Revision
+	raise(&seen, revision)
+	for _, i := range chosen {
+		record(name(i), change{revision, 1})
+	}
+}
+
+// fill creates one filler's share of the objects, and then ages the store by rewriting random ones.
+// Updates leave gaps in LMDB's pages, so a new database grows until most objects have been updated.
+// Large values have pages of their own, so it saves time to leave those out.
+func fill(filler int, random *rand.Rand) {
+	var own, small []int
+	for i := filler; i < objects; i += fillers {
+		own = append(own, i)
+		if len(value(name(i), 1)) < largest/2 {
+			small = append(small, i)
 		}
 	}
+	for first := 0; first < len(own); first += perRequest {
+		store(own[first:min(first+perRequest, len(own))])
+	}
+	count := min(perRequest, len(small))
+	for done := 0; done < age*len(small); done += count {
+		for i := 0; i < count; i++ {
+			other := i + random.Intn(len(small)-i)
+			small[i], small[other] = small[other], small[i]
+		}
+		store(small[:count])
+	}
+}
+
+func min(a, b int) int {
+	if a < b {
+		return a
+	}
+	return b
 }
 
 // write makes a change if the key has the revision that Kubernetes would know: 0 if it is absent.
@@ -367,9 +398,9 @@ func main() {
 	random := rand.New(rand.NewSource(seed))
 	random.Read(noise)
 	objects = (size/((smallest+largest)/2)/perNamespace + 1) * perNamespace
-	parallel(4, func(self int) { fill(self, 4) })()
+	parallel(fillers, func(self int) { fill(self, rand.New(rand.NewSource(seed-1-int64(self)))) })()
 	for key, all := range written {
-		watched[key] = []change{all[0]}
+		watched[key] = append([]change(nil), all...)
 	}
 	terminated := make(chan os.Signal, 1)
 	signal.Notify(terminated, syscall.SIGTERM)

@@ -6,12 +6,12 @@ SOAK_MB ?= 1000
 .PHONY: soak soak-kernel
 ## soak: restarts and lost disks under Kubernetes' load, with SOAK_MB=1000 (10 minutes)
 soak:
-	scripts/deps.sh build etcd
+	scripts/deps.sh build etcd archives
 	$(MAKE) -s -j$(shell nproc) $(soak-progs)
 	B=$(B) selftests/soak/soak.py --size $(SOAK_MB) $(ARGS)
 
 ## soak-kernel: a small form of make soak with kernel replicas, in a VM
 soak-kernel:
-	scripts/deps.sh build etcd vm
+	scripts/deps.sh build etcd archives vm
 	$(MAKE) -s -j$(shell nproc) $(soak-progs) modules
 	B=$(B) selftests/soak/soak.py --kernel --size 2 --rate 5 --absence 15 $(ARGS)

@@ -15,6 +15,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
+from statistics import median
 from typing import Any, NamedTuple
 
 HERE = Path(__file__).resolve().parent
@@ -22,14 +23,14 @@ sys.dont_write_bytecode = True
 sys.path += [str(HERE.parent / "bench"), str(HERE.parent / "torture")]
 
 from joined import Joined, go_program                   # noqa: E402
-from local import BUILD, Failed                         # noqa: E402
+from local import BUILD, Failed, run                    # noqa: E402
 from torturelib.common import python_files              # noqa: E402
 
 MB = 10**6
 RETAIN = 15             # seconds of history
 MEAN_VALUE = 2100       # bytes
 # Less growth is no sign of a leak: a daemon's caches take 8 MB, and fill slowly at a low rate.
-LEAST_GROWTH = {"memory": 8 * MB, "files": 2 * MB, "state": MB}
+LEAST_GROWTH = {"memory": 8 * MB, "files": 2 * MB, "pages": 2 * MB, "state": MB}
 VOTES_WITHIN = 30       # the target for a replica that was stopped, in seconds
 PATIENCE = 900          # seconds after which a step counts as stuck
 SAMPLE_EVERY, PRINT_EVERY = 3, 30       # seconds
@@ -41,11 +42,20 @@ class Sample(NamedTuple):
     at: float
     memory: dict[str, int]      # bytes that no file backs, by process
     files: dict[str, int]       # bytes of the database's file, by machine
+    # Bytes of it in use, because free pages would hide a leak for a while. Only the largest counts:
+    # a replica that has fetched the state has dense pages, and is on its way to that size.
+    pages: dict[str, int]
     state: dict[str, int]       # bytes of keys, values and history
 
 
 def anonymous_memory(pid: int) -> int:
     return int(Path(f"/proc/{pid}/status").read_text().partition("RssAnon:")[2].split()[0]) * 1024
+
+
+def used_pages(db: Path) -> int:
+    lines = run(["mdb_stat", "-ef", db]).splitlines()
+    found = dict(line.strip().split(": ") for line in lines if ": " in line)
+    return (int(found["Number of pages used"]) - int(found["Free pages"])) * int(found["Page size"])
 
 
 class Soak:
@@ -93,20 +103,21 @@ class Soak:
         return sum(self.views.values())
 
     def sample(self) -> None:
-        cluster, new = self.cluster, Sample(self.now(), {}, {}, {})
+        cluster, new = self.cluster, Sample(self.now(), {}, {}, {}, {})
         for i, status in self.statuses().items():
             new.memory[f"m{i}"] = (anonymous_memory(cluster.pid(i)) +
                                    status["memory"] * cluster.kernel)
             new.files[f"m{i}"] = (cluster.db(i) / "data.mdb").stat().st_size
+            new.pages["largest"] = max(new.pages.get("largest", 0), used_pages(cluster.db(i)))
         new.memory["gateway"] = anonymous_memory(cluster.processes["gateway"].pid)
         new.state["cluster"] = (self.seconds() or [[0]])[-1][-1]
         self.samples.append(new)
         if new.at >= self.printed + PRINT_EVERY:
             self.printed = int(new.at)
             print(f"# {new.at:4.0f} s, in MB:", "; ".join(
-                f"{kind} " + ", ".join(f"{name} {size / MB:.0f}" for name, size in sizes.items())
-                for kind, sizes in zip(Sample._fields[1:], (new.memory, new.files, new.state))),
-                flush=True)
+                f"{kind} " + ", ".join(f"{name} {size / MB:.0f}"
+                                       for name, size in getattr(new, kind).items())
+                for kind in LEAST_GROWTH), flush=True)
 
     def wait(self, what: str, holds: Callable[[], bool], limit: float = PATIENCE) -> float:
         """Wait for a condition while no process fails, and return how long that has taken."""
@@ -213,8 +224,8 @@ class Soak:
     # ---- judging
 
     def check_growth(self, since: float) -> None:
-        """Compare the peaks of the two halves of the undisturbed time. A leak of values, or history
-        that is not purged, would add all that is written in one half.
+        """Compare the medians of the two halves of the undisturbed time. A leak of values, or
+        history that is not purged, would add all that is written in one half.
         """
         middle = (since + self.now()) / 2
         halves = [[s for s in self.samples if since <= s.at and (s.at > middle) == late]
@@ -223,7 +234,8 @@ class Soak:
         for kind, least in LEAST_GROWTH.items():
             allowed, growth = max(written / 4, least), {}
             for name in {name: 0 for s in halves[1] for name in getattr(s, kind)}:
-                early, late = (max(getattr(s, kind).get(name, 0) for s in half) for half in halves)
+                early, late = (median(getattr(s, kind).get(name, 0) for s in half)
+                               for half in halves)
                 growth[name] = late - early
             self.report(max(growth.values()) <= allowed,
                         f"no growth of {kind} in the last third, beyond {allowed / MB:.1f} MB: " +
@@ -237,8 +249,8 @@ class Soak:
                       options.seed)
         took = self.wait("the store is filled", lambda: bool(self.seconds()),
                          PATIENCE + options.size)
-        self.report(True, f"the store is filled with {options.size} MB in {took:.0f} s, with "
-                          f"{self.view_changes()} view changes")
+        self.report(True, f"the store is filled with {options.size} MB and aged in {took:.0f} s, "
+                          f"with {self.view_changes()} view changes")
         for i in range(4):
             self.wait(f"machine {i} votes", lambda: self.votes(i))
         loaded = self.now()
@@ -272,6 +284,7 @@ def enter_vm(client: Path, seed: int) -> None:
     sources = [*HERE.glob("*.py"), *top.glob("selftests/bench/*.py"),
                *top.glob("selftests/torture/torturelib/*.py")]
     files = [*python_files(), f"{client}:/usr/bin/apiserver",
+             f"{shutil.which('mdb_stat')}:/usr/bin/mdb_stat",
              *(f"{path}:/{path.relative_to(top)}" for path in sources)]
     sys.stdout.flush()
     os.execvp("env", [
