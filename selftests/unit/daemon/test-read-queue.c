@@ -19,7 +19,7 @@ struct load {
 	u32 pause;		/* between an answer and the next operation */
 	bool orders, polls;	/* a poll is never answered, and executes again after each batch */
 	u32 outstanding, sent, done;
-	u64 next_at;
+	u64 next_at, longest;	/* the longest time from when an operation was due to its answer */
 };
 
 static struct pbft_app *app;
@@ -41,6 +41,7 @@ static int execute(const struct pbft_service_ops *s, struct pbft_op *op)
 		pbft_op_wait_for_batch(op);
 	} else {
 		l->outstanding--;
+		l->longest = max(l->longest, fake_now - l->next_at);
 		l->next_at = fake_now + l->pause;
 	}
 	return 0;
@@ -110,12 +111,13 @@ static void start(struct load *all)
 	rq_must(pbft_app_bind(app, &backend));
 }
 
-/* Run the event loop, and return how many operations of the first key it has executed. */
-static u32 run(struct load *all, u32 count)
+/* Run the event loop. */
+static void run(struct load *all, u32 count)
 {
 	const u64 end = fake_now + RUN;
 
 	start(all);
+	all->next_at = fake_now;
 	while (fake_now < end) {
 		u64 next = end;
 
@@ -129,20 +131,33 @@ static u32 run(struct load *all, u32 count)
 		fake_now = max(fake_now + 1, min(next, pbft_app_deadline(app)));
 	}
 	pbft_app_destroy(app);
-	return all->done;
+}
+
+static struct load beside(struct load load, struct load rival, u32 count)
+{
+	struct load all[8] = { load };
+
+	for (u32 i = 1; i <= count; i++)
+		all[i] = rival;
+	run(all, 1 + count);
+	printf("# %u operations, the longest wait %llu us\n", all->done,
+	       (unsigned long long)(all->longest / US));
+	return *all;
 }
 
 /* Return the percentage of its throughput that @load keeps beside @count keys that run @rival. */
 static u32 kept(struct load load, struct load rival, u32 count)
 {
-	struct load all[8] = { load };
-	u32 percent;
+	return 100ull * beside(load, rival, count).done * (load.cost + load.pause) / RUN;
+}
 
-	for (u32 i = 1; i <= count; i++)
-		all[i] = rival;
-	percent = 100ull * run(all, 1 + count) * (load.cost + load.pause) / RUN;
-	printf("# %u percent\n", percent);
-	return percent;
+/* Does @load, which has one operation at a time, wait for at most two rounds of @rival's reads? */
+static bool waits_little(struct load load, struct load rival, u32 count)
+{
+	const struct load got = beside(load, rival, count);
+	const u64 most = 2 * (PBFT_READ_ROUND + PBFT_READ_TURN + 2 * rival.cost);
+
+	return got.longest <= most && got.done >= RUN / (most + load.pause);
 }
 
 static void test_memory(void)
@@ -160,33 +175,6 @@ static void test_memory(void)
 	pbft_read_queue_clear(&q);
 }
 
-/* Return how many reads of 100 us @key may execute on arrival in one round. */
-static u32 turn(struct pbft_read_queue *q, u32 key)
-{
-	struct pbft_reader *r = pbft_reader_get(q, key);
-	u32 n;
-
-	for (n = 0; n < 100 && pbft_read_queue_admits(q, r, fake_now); n++) {
-		fake_now += 100 * US;
-		pbft_read_queue_charge(q, r, 100 * US, fake_now);
-	}
-	pbft_read_queue_end_round(q);
-	return n;
-}
-
-static void test_turns(void)
-{
-	struct pbft_read_queue q;
-
-	pbft_read_queue_init(&q);
-	ok(turn(&q, 1) == 5, "a turn takes 0.5 ms");
-	ok(turn(&q, 1) == 40, "or 4 ms once the key is known to be alone");
-	fake_now += 900 * NSEC_PER_MSEC;
-	turn(&q, 2);
-	ok(turn(&q, 2) == 5, "a key is not alone within a second of another's read");
-	pbft_read_queue_clear(&q);
-}
-
 static void test_queued(void)
 {
 	struct load load = { .cost = 100 * US };
@@ -194,6 +182,7 @@ static void test_queued(void)
 	start(&load);
 	for (u32 i = 0; i < 100; i++)
 		send_one(&load, FIRST_KEY);
+	ok(load.done == 40, "reads execute on arrival for 4 ms");
 	pbft_app_serve_reads(app, fake_now);
 	load.done = 0;
 	pbft_app_serve_reads(app, fake_now);
@@ -205,6 +194,15 @@ static void test_queued(void)
 	pbft_app_destroy(app);
 }
 
+static void test_latecomer(void)
+{
+	struct load all[2] = { { .cost = 1000 * US, .depth = 64 }, { .cost = 1000 * US, .depth = 64 } };
+
+	all[1].next_at = fake_now + RUN / 2;
+	run(all, 2);
+	ok(all[1].done <= 150, "a key cannot save up the time that it has not used (%u)", all[1].done);
+}
+
 int main(void)
 {
 	const struct load reader = { .cost = 5 * US, .depth = 1, .pause = 100 * US };
@@ -213,24 +211,22 @@ int main(void)
 	const struct load heavy = { .cost = 3000 * US, .depth = 4 };
 	const struct load excess = { .cost = 3000 * US, .depth = 2048 };
 	const struct load flood = { .cost = 20 * US, .depth = 2048 };
-	const struct load steady = { .cost = 400 * US, .depth = 1 };
 	const struct load polls = { .cost = 1000 * US, .depth = 64, .polls = true };
 
 	fake_now = 10 * NSEC_PER_SEC;
 	ok(kept(heavy, heavy, 0) >= 99 && kept(flood, flood, 0) >= 99, "a lone key is not slowed");
-	ok(kept(flood, rare, 1) >= 85, "a key that is rarely active costs it little");
+	ok(kept(flood, rare, 1) >= 99, "a key that is rarely active costs it nothing");
+	ok(kept(heavy, reader, 1) >= 99, "nor does a single reader");
+	ok(kept(heavy, writer, 1) >= 99 && kept(flood, writer, 1) >= 95, "nor does a single writer");
 	ok(kept(heavy, heavy, 1) >= 45 && kept(flood, flood, 3) >= 22, "equal keys get equal shares");
 	ok(kept(heavy, heavy, 1) <= 55, "the key that came first gets no more");
-	ok(kept(reader, heavy, 1) >= 50, "a single reader keeps half beside long reads");
-	ok(kept(reader, flood, 1) >= 50, "and beside many short ones");
-	ok(kept(reader, steady, 1) >= 50, "and beside reads that never exceed a turn");
-	ok(kept(flood, heavy, 1) >= 50, "keys share by time, not by the number of reads");
-	ok(kept(writer, heavy, 1) >= 50, "a single writer keeps half beside long reads");
-	ok(kept(writer, polls, 1) >= 50, "and beside polls that each of its writes wakes");
-	ok(kept(writer, heavy, 6) >= 40, "the reads of many keys take about half of the time");
-	ok(kept(writer, excess, 1) >= 75, "a key that floods its queue gets less");
-	ok(kept(heavy, reader, 1) >= 33, "a key with long reads keeps a third beside short ones");
-	test_turns();
+	ok(kept(flood, heavy, 1) >= 45, "keys share by time, not by the number of reads");
+	ok(waits_little(reader, heavy, 1), "a single reader waits little beside long reads");
+	ok(waits_little(reader, flood, 1), "and beside many short ones");
+	ok(waits_little(reader, excess, 1), "and beside a key that floods its queue");
+	ok(waits_little(writer, heavy, 6), "a single writer waits little beside six keys' long reads");
+	ok(waits_little(writer, polls, 1), "and beside polls that each of its writes wakes");
+	test_latecomer();
 	test_queued();
 	test_memory();
 	pbft_store_close(rq_store);

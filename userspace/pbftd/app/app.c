@@ -365,7 +365,8 @@ u64 pbft_app_deadline(const struct pbft_app *app)
 	t = min(t, pbft_delay_deadline(&app->wait));
 	t = min(t, pbft_origin_check_deadline(&app->origin));
 	t = min(t, pbft_waiters_deadline(&app->waiters));
-	t = min(t, pbft_read_queue_deadline(&app->reads));
+	if (app->reads.bytes)
+		t = 0;
 	return min(t, pbft_trace_deadline(&app->trace));
 }
 
@@ -374,7 +375,7 @@ bool pbft_app_rest(struct pbft_app *app, u64 until)
 	if (failed(app) || !app->xfer || pbft_store_checkpoint_pending(app->st) ||
 	    pbft_app_deadline(app) < until)
 		return false;
-	pbft_read_queue_end_round(&app->reads);
+	app->reads.round = 0;
 	return true;
 }
 

@@ -146,7 +146,5 @@ void pbft_app_report_progress(struct pbft_app *app, u64 now);
 
 /* Answer the read-only requests that were waiting for a change, a timeout or their turn. */
 void pbft_app_serve_reads(struct pbft_app *app, u64 now);
-/* Tell the queue of reads which keys a batch has served (reads.c). */
-void pbft_app_note_keys(struct pbft_app *app, const struct pbft_store_req *reqs, u32 count);
 
 #endif

@@ -220,7 +220,6 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	if (!failed(app))
 		pbft_attest_answer(app->st, reqs, count, &app->open->results);
 	a->safe_seq = pbft_store_max_logged_seq(app->st, a->safe_seq);
-	pbft_app_note_keys(app, reqs, count);
 	a->count = count;
 	app->open->count++;
 }

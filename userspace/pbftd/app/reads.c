@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "app_internal.h"
-#include "apply/limit.h"
 #include "apply/recent.h"
 
 /* Generous bounds on the processor time of a read, in ns. */
@@ -60,22 +59,23 @@ static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64
 }
 
 /*
- * Execute @read, charge its key the time since @began, and return the time of its end. Reading the
+ * Execute @read, add the time since *@now to the round, and return it. Advance *@now. Reading the
  * thread's own clock takes a system call. So use the elapsed time, but at most what the work can
  * have taken, because the thread may have been preempted.
  */
-static u64 execute_charged(struct pbft_app *app, struct pbft_reader *r, const struct pbft_read *read,
-			   u64 until, u64 began)
+static u64 execute_timed(struct pbft_app *app, const struct pbft_read *read, u64 until, u64 *now)
 {
 	const struct pbft_apply *a = app->st->apply;
-	u64 most, now;
+	const u64 began = *now;
+	u64 most, took;
 
 	execute_read(app, read, until);
-	now = now_ns();
+	*now = now_ns();
 	most = NS_PER_READ + NS_PER_RECORD * a->read_records + NS_PER_UNIT * a->budget.work +
 	       NS_PER_BYTE * (read->op_len + a->read_result.bytes.len);
-	pbft_read_queue_charge(&app->reads, r, min(now - began + 1, most), now);
-	return now;
+	took = min(*now - began + 1, most);
+	app->reads.round += took;
+	return took;
 }
 
 /*
@@ -84,17 +84,16 @@ static u64 execute_charged(struct pbft_app *app, struct pbft_reader *r, const st
  */
 static void schedule_read(struct pbft_app *app, const struct pbft_read *read, u64 until)
 {
-	const u64 now = now_ns();
+	struct pbft_read_queue *q = &app->reads;
 	struct pbft_reader *r = NULL;
+	u64 now = now_ns();
 
-	if (!read->owed && app->backend->daemon)
-		r = pbft_reader_get(&app->reads, pbft_store_key_owner(app->st, read->client));
-	if (!r)
-		execute_read(app, read, until);
-	else if (pbft_read_queue_admits(&app->reads, r, now))
-		execute_charged(app, r, read, until, now);
+	if (!pbft_read_queue_admits(q) && !read->owed && app->backend->daemon)
+		r = pbft_reader_get(q, pbft_store_key_owner(app->st, read->client));
+	if (r)
+		pbft_read_queue_add(q, r, read, until, now);
 	else
-		pbft_read_queue_add(&app->reads, r, read, until, now);
+		execute_timed(app, read, until, &now);
 }
 
 void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
@@ -154,9 +153,9 @@ static void serve_queue(struct pbft_app *app)
 	if (b->backlog && now < q->input_until)
 		return;
 	gather_answers(app, true);
-	while (q->round < end && !b->lost && can_read(app) && (e = pbft_read_queue_take(q, now))) {
+	while (q->round < end && !b->lost && can_read(app) && (e = pbft_read_queue_take(q))) {
 		if (now < e->queued_at + b->timeout) {
-			now = execute_charged(app, e->reader, &e->read, e->until, now);
+			e->reader->served += execute_timed(app, &e->read, e->until, &now);
 			q->input_until = now + q->round;
 		}
 		free(e);
@@ -169,19 +168,5 @@ void pbft_app_serve_reads(struct pbft_app *app, u64 now)
 	serve_waiters(app, now);
 	if (app->reads.bytes)
 		serve_queue(app);
-	if (app->reads.round)
-		pbft_read_queue_end_round(&app->reads);
-}
-
-void pbft_app_note_keys(struct pbft_app *app, const struct pbft_store_req *reqs, u32 count)
-{
-	struct pbft_read_queue *q = &app->reads;
-	u64 now;
-
-	if (list_empty(&q->recent))
-		return;
-	now = now_ns();
-	for (u32 i = 0; i < count && q->ordered[1].at != now; i++)
-		if (!pbft_store_is_limit_client(app->st, reqs[i].client))
-			pbft_read_queue_ordered(q, pbft_store_key_owner(app->st, reqs[i].client), now);
+	app->reads.round = 0;
 }
