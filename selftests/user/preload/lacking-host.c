@@ -3,7 +3,8 @@
  * For LD_PRELOAD: a machine that lacks what the test machine has. libcrypto does not find the
  * algorithm $LACKS_ALGORITHM. Socket buffers are capped at $SOCKET_BUFFER_MAX bytes, as by
  * net.core.rmem_max and wmem_max, which a network namespace cannot set. Each fdatasync() takes
- * 40 ms longer if $SLOW_DISK is set, and hangs while the file of that name exists.
+ * 40 ms longer if $SLOW_DISK is set, and hangs while the file of that name exists. From the
+ * call with the number $FLUSH_FAILS on, it fails.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -57,9 +58,14 @@ int setsockopt(int fd, int level, int option, const void *value, socklen_t len)
 
 int fdatasync(int fd)
 {
-	const char *hangs = getenv("SLOW_DISK");
+	const char *hangs = getenv("SLOW_DISK"), *fails = getenv("FLUSH_FAILS");
+	static int calls;
 
 	while (hangs && !usleep(40000) && !access(hangs, F_OK))
 		;
+	if (fails && __atomic_add_fetch(&calls, 1, __ATOMIC_RELAXED) >= atoi(fails)) {
+		errno = EIO;
+		return -1;
+	}
 	return REAL(fdatasync)(fd);
 }
