@@ -93,7 +93,7 @@ void pbft_allow_logged(struct pbft_core *c, u64 space_until)
 void pbft_unbind(struct pbft_core *c)
 {
 	pbft_tentative_discard(c);
-	c->schedule.charged_at = 0;
+	c->schedule.has_costs = false;
 	c->tentative.allowed = false;
 	c->bound = false;
 	c->logged.space_until = 0;
@@ -126,7 +126,7 @@ static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *resu
 	if (!pbft_results_ok(s->cbatch, results, count))
 		return -EINVAL;
 	c->executed = s->head;
-	pbft_schedule_charge(c, s->cbatch, results);
+	pbft_schedule_executed(c, s->cbatch, results);
 	if (seq <= c->logged.highest_sent) {
 		pbft_logged_executed(c, s->cbatch, results);
 		return 0;

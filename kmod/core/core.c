@@ -61,7 +61,7 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->now = now;
 	c->nonce = cfg->random;
 	INIT_LIST_HEAD(&c->waiting);
-	pbft_schedule_init(c);
+	INIT_LIST_HEAD(&c->schedule.ready);
 	pbft_memory_init(c);
 	INIT_LIST_HEAD(&c->held_reads);
 	if (!alloc_tables(c)) {

@@ -30,17 +30,17 @@ static struct pbft_client *oldest_waiting(const struct pbft_core *c)
 }
 
 /*
- * Does our own application lag behind the committed batches? Then the application is the likely
- * cause of a timeout, and we do not suspect the primary. Return false despite the lag once the
- * application has been silent for t_max (TimeoutMax), or a client has waited that long.
- *
- * A userspace replica runs no timer while it executes, so a long batch also counts after its end.
+ * Does our own application lag behind the committed batches, or is the proposer excused by the work
+ * that it has just had done (pace.c)? Then the load is the likely cause of a timeout, and we do not
+ * suspect the primary. If it passes a client over meanwhile, pace.c accuses it. Return false despite
+ * the load once the application has been silent for t_max (TimeoutMax), or a client has waited that
+ * long.
  */
-static bool app_is_behind(const struct pbft_core *c)
+static bool is_loaded(const struct pbft_core *c)
 {
 	struct pbft_client *cl = oldest_waiting(c);
 
-	return (c->executed.seq < c->last_committed || c->now < c->pace.executing_until) &&
+	return (c->executed.seq < c->last_committed || c->pace.credit) &&
 	       pbft_within(c, c->app_progress, c->cfg.t_max) &&
 	       (!cl || c->now - cl->wait_since < c->cfg.t_max);
 }
@@ -60,6 +60,8 @@ static u64 view_deadline(const struct pbft_core *c)
 		 */
 		if (c->peers[c->primary].mute)
 			t = c->cfg.t_base;
+		if (pbft_successor_is_absent(c))
+			t = 0;
 		return c->vc_timer ? c->vc_timer + t : U64_MAX;
 	}
 	/*
@@ -122,10 +124,9 @@ static void tick_view(struct pbft_core *c)
 		repeat_view_change(c);
 	if (!c->pending)
 		pbft_clients_relay_overdue(c);
-	pbft_schedule_excuse(c);
 	if (c->now < view_deadline(c))
 		return;
-	if (!c->pending && (app_is_behind(c) || !quorum_reachable(c)))
+	if (!c->pending && (is_loaded(c) || !quorum_reachable(c)))
 		return;
 	if (!c->pending)
 		pbft_clients_expired(c, pbft_timeout(c, c->view));
@@ -238,7 +239,5 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 		at = min(at, oldest_waiting(c)->wait_since + c->cfg.t_base / 2);
 	/* never return a time in the past, because the host would then tick in a busy loop */
 	at = max(at, c->now + c->cfg.t_resend / 4);
-	if (unlikely(!list_empty(&c->schedule.parked)))
-		at = min(at, pbft_schedule_deadline(c));
 	return min(at, max(pbft_pace_due(c), c->now + c->cfg.t_base / 8192));
 }

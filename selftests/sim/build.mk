@@ -14,11 +14,13 @@ progs += pbft-sim
 pbft-sim-src := $(core-src) $(sim-world) $(sim-own)
 pbft-sim-lib := $(sim-wrap)
 
-progs += pbft-sim-drag
-pbft-sim-drag-src := $(core-src) $(sim-world) selftests/sim/drag.c selftests/sim/drag-run.c
+progs += pbft-sim-drag pbft-sim-keys
+sim-drag := selftests/sim/drag-load.c selftests/sim/drag-run.c
+pbft-sim-drag-src := $(core-src) $(sim-world) $(sim-drag) selftests/sim/drag.c
 pbft-sim-drag-lib := $(sim-wrap)
-selftests/sim/drag-cflags := -Ikmod/core
-selftests/sim/drag-run-cflags := -Ikmod/core
+pbft-sim-keys-src := $(core-src) $(sim-world) $(sim-drag) selftests/sim/keys.c
+pbft-sim-keys-lib := $(sim-wrap)
+$(foreach f,drag drag-load drag-run keys,$(eval selftests/sim/$(f)-cflags := -Ikmod/core))
 
 # The same simulator for long runs, built by gcc with whole-program, native and profile-guided
 # optimization.

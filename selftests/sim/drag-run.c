@@ -8,6 +8,7 @@
 #define VICTIM		PBFT_CLIENT_ID_MIN
 #define FAULTY_CLIENT	(PBFT_CLIENT_ID_MIN + SIM_CLIENTS_MAX - 1)
 #define DROP		U64_MAX
+#define STALL_EVERY	(6 * SEC)
 
 static struct drag_setup set;
 static struct {
@@ -16,6 +17,10 @@ static struct {
 	u64 delay, debt;
 	u64 copies;
 	u64 busy_until[PBFT_N_MAX];
+	u64 stalled_until;	/* no flush ends before this */
+	/* With DRAG_STARVE: when each request is taken up, and the last of these times. */
+	struct { u64 t, at; } due[SIM_CLIENTS_MAX][4 * PBFT_CLIENT_WINDOW];
+	u64 last_due;
 } run;
 
 static bool is_in(u64 replicas, u32 end)
@@ -48,6 +53,22 @@ static bool is_vote(const struct pbft_hdr *h)
 	return h->type == PBFT_PREPARE || h->type == PBFT_PREPARE_EARLY || h->type == PBFT_COMMIT;
 }
 
+static u64 starving_delay(const struct sim *sim, const struct pbft_hdr *request)
+{
+	const u32 index = sim_client_index(le32_to_cpu(request->sender));
+	const u64 t = le64_to_cpu(request->seq);
+	typeof(**run.due) *due = &run.due[index][t % ARRAY_SIZE(*run.due)];
+
+	if (pbft_subclient_owner(le32_to_cpu(request->sender)) != VICTIM)
+		return 0;
+	if (due->t != t) {
+		run.last_due = max(run.last_due, sim->now) + run.delay;
+		due->t = t;
+		due->at = run.last_due;
+	}
+	return due->at - min(due->at, sim->now);
+}
+
 static u64 byzantine_delay(struct sim *sim, u32 from, u32 to, const struct pbft_hdr *h)
 {
 	const struct pbft_hdr *inner = h->type == PBFT_RELAY ? h + 1 : h;
@@ -70,6 +91,8 @@ static u64 byzantine_delay(struct sim *sim, u32 from, u32 to, const struct pbft_
 		return request && le32_to_cpu(inner->sender) == VICTIM ? run.delay : 0;
 	case DRAG_ALTERNATE:
 		return request && le64_to_cpu(inner->seq) & 1 ? run.delay : 0;
+	case DRAG_STARVE:
+		return request ? starving_delay(sim, inner) : 0;
 	default:
 		return request ? run.delay : 0;
 	}
@@ -80,10 +103,12 @@ static u64 fault_delay(struct sim *sim, u32 from, u32 to, const struct pbft_hdr 
 {
 	if (h->type == PBFT_PING && (is_in(set.old, from) || is_in(set.old, to)))
 		return DROP;
+	if (sim->now > DRAG_BEGIN / 2 && (is_in(set.dead, from) || is_in(set.dead, to)))
+		return DROP;
 	if (set.execution && h->type == PBFT_PRE_PREPARE)
 		return set.execution;
 	switch (set.fault) {
-	case DRAG_PROPOSALS ... DRAG_ALTERNATE:
+	case DRAG_PROPOSALS ... DRAG_STARVE:
 		return byzantine_delay(sim, from, to, h);
 	case DRAG_STOPS:	/* the socket of a stopped backup overflows */
 		return is_in(run.faulty, to) && to != witness(sim)->proposer &&
@@ -136,6 +161,8 @@ static bool postponed(struct sim *sim, const struct sim_event *ev)
 		at = occupy(ev->end, ev->at);
 	else if (ev->type == SIM_EV_DISK && set.fault == DRAG_DISK && is_in(run.faulty, ev->end))
 		at = ev->at + run.delay;
+	else if (ev->type == SIM_EV_DISK && ev->at < run.stalled_until)
+		at = run.stalled_until;
 	else
 		return false;
 	again = sim_event_add(sim, at, ev->type, ev->end);
@@ -220,6 +247,9 @@ static void act_as_client(struct sim *sim)
 	case DRAG_GAP:
 		send_faulty(sim, backups, 1, t == 1 ? 1 : t + 3, 0, 0);
 		break;
+	case DRAG_BYPASS:
+		send_faulty(sim, backups, 1, t, 0, 0);
+		break;
 	default:
 		send_faulty(sim, primary, 1, t, 2 * c->cfg.inline_max, 0);
 	}
@@ -232,6 +262,11 @@ static void act(struct sim *sim, u64 period)
 	else if (set.fault)
 		run.faulty = (BIT_ULL(set.weights ? 1 : sim->plan.cfg.f) - 1) <<
 			     (set.fault == DRAG_ACCUSE ? set.n - sim->plan.cfg.f : 0);
+	if (set.moves_at && sim->now >= set.moves_at)
+		run.faulty <<= 1;
+	if (set.fault == DRAG_ALL_DISKS &&
+	    (!run.stalled_until || sim->now >= run.stalled_until - run.delay + STALL_EVERY))
+		run.stalled_until = sim->now + run.delay;
 	if (!set.delay)
 		adapt(sim);
 	for (u32 i = 0; i < set.n; i++) {
@@ -256,13 +291,14 @@ static void make_plan(struct sim_plan *plan)
 	*plan = (struct sim_plan){
 		.cfg = { .cluster = 1, .epoch = 1, .n = set.n, .turn = set.turn, .read_only = 1,
 			 .crash_only = set.crash_only, .early = set.flush },
-		.clients = SIM_CLIENTS_MAX, .byz_clients = set.fault >= DRAG_MAC_AT_BACKUPS,
-		.window = set.outstanding, .ops = U32_MAX, .keys = 1, .tentative = U64_MAX,
+		.byz_clients = set.fault >= DRAG_MAC_AT_BACKUPS, .tentative = U64_MAX,
 		.old_clients = set.old_clients, .app_delay = set.execution ?: 20 * US,
 		.delay_min = set.hop, .delay_max = set.unequal ? 3 * set.hop : set.hop + set.hop / 5,
 		.journal = set.flush ? 256u << 20 : 0, .sync_delay = set.flush,
 	};
+	drag_load_plan(plan, &set);
 	pbft_config_default(&plan->cfg);
+	plan->cfg.t_status = set.status ?: plan->cfg.t_status;
 	plan->cfg.batch_max = set.batch_max ?: plan->cfg.batch_max;
 	for (u32 i = 0; set.weights && i < set.n; i++)
 		plan->cfg.weight[i] = i < 2 ? 2 : 1;
@@ -271,19 +307,9 @@ static void make_plan(struct sim_plan *plan)
 
 static void summarize(const struct sim *sim, struct drag_result *res)
 {
-	const struct sim_history *h = sim->history;
-	u32 clients = set.fault == DRAG_NEGLECT ? 1 : SIM_CLIENTS_MAX - sim->plan.byz_clients;
-	u64 count = 0, sum = 0;
-
-	for (const struct sim_op *op = h->ops; op < h->ops + h->op_count; op++) {
-		if (op->done <= set.from || op->client >= VICTIM + clients)
-			continue;
-		count++;
-		sum += op->done - op->invoke;
-	}
-	res->rate = (double)count * SIM_CLIENTS_MAX / clients * SEC / (set.until - set.from);
-	res->latency = (double)sum / (count ?: 1) / MS;
-	res->copies = (double)run.copies / (count ?: 1);
+	res->copies = (double)run.copies / (drag_load_summarize(sim, res) ?: 1);
+	for (u32 i = 0; i < set.n; i++)
+		res->suspicions += sim->nodes[i].core->cnt.suspicions;
 	res->views = witness(sim)->view;
 	res->last = *pbft_last_replacement(witness(sim));
 	res->allowance = witness(sim)->pace.allowance;
@@ -292,8 +318,7 @@ static void summarize(const struct sim *sim, struct drag_result *res)
 struct drag_result drag_run(const struct drag_setup *setup)
 {
 	struct sim *sim = calloc(1, sizeof(*sim));
-	struct kv_op get = { .kind = KV_GET };
-	u64 period, next = DRAG_BEGIN;
+	u64 period, next, view = 0;
 	struct drag_result res = { };
 	struct sim_plan plan;
 	struct sim_event ev;
@@ -303,14 +328,17 @@ struct drag_result drag_run(const struct drag_setup *setup)
 	set.outstanding = set.outstanding ?: 1;
 	set.hop = set.hop ?: MS;
 	period = max_t(u64, 10 * MS, (set.fault == DRAG_ALTERNATE ? 24 : 8) * set.hop);
+	if (set.runs_for)
+		period = min(period, set.runs_for / 5);
+	set.begins_at = set.begins_at ?: DRAG_BEGIN;
+	next = set.begins_at;
 	memset(&run, 0, sizeof(run));
 	run.delay = set.delay ?: 4 * set.hop + MS;
 	prng_seed(&run.rng, 1, 99);
 	make_plan(&plan);
 	sim->intercept = carry;
 	sim_init(sim, 1, &plan);
-	for (u32 i = 0; i < plan.clients; i++)
-		sim->clients[i].scripted = &get;
+	drag_load_begin(sim);
 	while (sim->now < set.until && sim_event_next(sim, &ev)) {
 		if (postponed(sim, &ev))
 			continue;
@@ -323,8 +351,12 @@ struct drag_result drag_run(const struct drag_setup *setup)
 			next = sim->now + period;
 			act(sim, period);
 		}
-		if (!res.first_change && witness(sim)->view)
-			res.first_change = sim->now - DRAG_BEGIN;
+		drag_load_continue(sim);
+		if (view == witness(sim)->view)
+			continue;
+		view = witness(sim)->view;
+		res.last_change = sim->now - min(sim->now, set.begins_at);
+		res.first_change = res.first_change ?: res.last_change;
 	}
 	summarize(sim, &res);
 	sim_free(sim);

@@ -78,11 +78,10 @@ static void plan_logged(struct sim_plan *p, struct prng *r)
 
 static void plan_keys(struct sim_plan *p, struct prng *r)
 {
-	if (prng_chance(r, 500000))
-		p->subclients = prng_u64(r) | prng_u64(r);
+	p->subclients = prng_u64(r) | prng_u64(r) | 2;
 	p->adaptive_timers = prng_chance(r, 500000);
-	if (prng_chance(r, 500000))
-		p->cost = 1 + p->app_delay / 1000;
+	/* Sometimes requests seem so expensive that the scheduler holds their keys back. */
+	p->cost = 1 + (prng_chance(r, 250000) ? prng_below(r, p->cfg.t_base / 4) : p->app_delay) / 1000;
 	if (prng_chance(r, 400000)) {
 		p->cfg.key_reserve = 24 << 10;
 		p->cfg.client_memory = prng_below(r, 32 << 10);

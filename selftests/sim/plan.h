@@ -53,6 +53,9 @@ struct sim_plan {
 	u32 subclients;		/* bit mask of the clients that use another client's key */
 	bool adaptive_timers;	/* the clients' timeouts follow the latency, as libpbft's do */
 	u32 cost;		/* the most microseconds that daemons report for a request */
+	/* If set, it gives the microseconds that a request takes, which daemons then report. */
+	u32 (*work)(u32 replica, u32 client, u64 t);
+	bool one_thread;	/* a replica receives nothing while it executes, as in userspace */
 	u32 window;		/* operations a client keeps outstanding */
 	u32 ops;		/* max. operations per client */
 	u64 think;		/* ns between operations, on average */

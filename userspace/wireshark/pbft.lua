@@ -132,7 +132,10 @@ integer("ping.flush", 8, "Duration of a flush, ns")
 integer("ping.took", 8, "Delay of the accused, ns")
 integer("ping.accused", 2, "Accused proposer")
 integer("ping.cause", 2, "Accusation", base.DEC, { [0] = "none", "requests", "disk", "machine" })
-flags("ping", 4, { { "left_out", 1, "Left out" } })
+flags("ping", 4, {
+	{ "left_out", 1, "Left out" }, { "lags", 2, "The application lags" },
+	{ "executed", 0xffffff00, "Low bits of the last executed batch", number = true },
+})
 
 integer("client", 4, "Client")
 integer("session", 8, "Session")

@@ -71,6 +71,7 @@ void pbft_advance_committed(struct pbft_core *c)
 		}
 		count_ops(c, s->cbatch);
 		pbft_pace_committed(c, s->cbatch);
+		pbft_schedule_committed(c, s->cbatch);
 		pbft_committed_advance(c, s->cbatch);
 		c->view_batches++;
 	}

@@ -65,6 +65,18 @@ bool pbft_proposer_left(const struct pbft_core *c)
 }
 
 /*
+ * We have just replaced a slow proposer. Is its successor known to be down, while a later view can
+ * work? After other view changes we may ourselves have been paused or cut off, and cannot tell.
+ */
+bool pbft_successor_is_absent(const struct pbft_core *c)
+{
+	const u64 stay = remaining_voters(c);
+
+	return pbft_within(c, c->pace.last.at, c->cfg.t_base) && !(stay & BIT_ULL(c->primary)) &&
+	       pbft_is_quorum(&c->voters, stay);
+}
+
+/*
  * Leave our view if it cannot make progress without peers that have moved on to a later view. Those
  * peers cannot return, so we follow them even if they are fewer than f + 1. There are two cases:
  *

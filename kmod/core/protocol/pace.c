@@ -9,18 +9,41 @@
  */
 #include "core/internal.h"
 
+/*
+ * T is the base timeout, and A the allowance. selftests/mutants/faults/pace.txt names the simulator
+ * case that fails without each of these.
+ */
+#define RELAY_PART	2	/* before A / 2, a proposal is probably on its way */
 #define REFUND		16	/* a proposer may be late for one part of its time in so many */
-#define TIMED_MAX	1024	/* only so many of the longest-waiting clients are timed */
+#define DEBT_PART	2	/* a debt of T / 2 is noticed well before a timeout would be */
+#define REPEATED_PART	8	/* T / 8 of the debt must be more than the longest stall */
+#define DEBT_KEPT	2	/* at most 2 T, so that a lone accuser forgets within a minute */
+#define SLOWER		2	/* the proposer's application may take so many times as long as ours */
+#define BATCH_CREDIT	2	/* full batches excuse at most 2 A in advance, which covers jitter */
+#define IN_FLIGHT	2	/* pipelines that may have been proposed before our relay arrived */
 #define STRETCH_MAX	8	/* under load, clients expect at most so many grace periods */
+#define COMMIT_PART	16	/* a commit ends a wait, so measure it then, unless done within A / 16 */
+#define PRECISION	4	/* timers measure a wait to a quarter of it, or of A if that is longer */
+#define MACHINE_FACTOR	4	/* a machine is slow if its answers take more than 4 A, */
+#define MACHINE_PART	32	/* and more than T / 32, which a scheduler's delays seldom reach */
+#define EXCLUDE_PART	16	/* a NEW-VIEW waits T / 16 to leave out a replaced proposer */
+/* One examination covers so many of the longest-waiting ids, because it may run in a softirq. */
+#define TIMED_MAX	1024
 
 static u64 relay_after(const struct pbft_pace *p)
 {
-	return p->allowance / 2;
+	return p->allowance / RELAY_PART;
 }
 
+/* A relay needs the way to the proposer, and then the request needs an allowance. */
 static u64 grace(const struct pbft_pace *p)
 {
-	return p->allowance + p->allowance / 2;
+	return relay_after(p) + p->allowance;
+}
+
+static u64 debt_max(const struct pbft_core *c)
+{
+	return c->cfg.t_base / DEBT_PART;
 }
 
 /* ---- the clock of the proposer's time ------------------------------------- */
@@ -48,12 +71,13 @@ static void advance_clock(struct pbft_core *c)
 	p->clock += min(passed - excused, c->cfg.t_resend);
 }
 
-/* The proposer executes the same batches as we do, but perhaps at half our speed. */
+/* The proposer executes the same batches as we do, but perhaps more slowly. */
 void pbft_pace_executed(struct pbft_core *c, u64 took)
 {
-	c->pace.credit = min(c->pace.credit + 2 * took, c->cfg.t_base);
-	if (took > c->cfg.t_base / 16)
-		c->pace.executing_until = c->now + c->pace.credit;
+	/* The clock has stood still if we have one thread, and will take that time from the credit. */
+	const u64 most = c->cfg.t_base + c->now - c->pace.clock_at;
+
+	c->pace.credit = min(c->pace.credit + SLOWER * took, most);
 }
 
 /* Requests may wait behind others. A pipeline of full batches is worth one allowance. */
@@ -62,10 +86,10 @@ static void excuse_batch(struct pbft_core *c, const struct pbft_batch *b)
 	struct pbft_pace *p = &c->pace;
 	u64 share = p->allowance / c->cfg.pipeline;
 
-	p->committed += b->count;
+	/* The next request may be as large as the batch, so half of BatchBytes counts as full. */
 	if (pbft_batch_wire_size(b) < c->cfg.batch_bytes / 2)
 		share = share * min(b->count, c->cfg.batch_max) / c->cfg.batch_max;
-	if (p->credit < 2 * p->allowance)
+	if (p->credit < BATCH_CREDIT * p->allowance)
 		p->credit += share;
 }
 
@@ -73,10 +97,10 @@ static void excuse_batch(struct pbft_core *c, const struct pbft_batch *b)
 static void update_expected(struct pbft_core *c)
 {
 	struct pbft_pace *p = &c->pace;
-	u64 eighths = min_t(u64, 8 + 8 * p->excused / (p->counted + 1), 8 * STRETCH_MAX);
+	u64 percent = min_t(u64, 100 + 100 * p->excused / (p->counted + 1), 100 * STRETCH_MAX);
 
 	pbft_allowance_update(c);
-	p->reply_flags = p->allowance ? pbft_expected_encode(grace(p) * eighths / 8) : 0;
+	p->reply_flags = p->allowance ? pbft_expected_encode(grace(p) * percent / 100) : 0;
 }
 
 /* Start timing anew if the view or the proposer has changed. */
@@ -119,7 +143,7 @@ static bool is_overdue(struct pbft_core *c, struct pbft_pending *r)
 /* The proposer has the requests of the batches in flight, so these need no relay. */
 static void skip_proposed(struct pbft_core *c)
 {
-	u64 seq, last = min(c->max_seen, c->last_committed + 2 * c->cfg.pipeline);
+	u64 seq, last = min(c->max_seen, c->last_committed + IN_FLIGHT * c->cfg.pipeline);
 	u32 i;
 
 	for (seq = c->last_committed; seq <= last; seq++) {
@@ -137,20 +161,30 @@ static void skip_proposed(struct pbft_core *c)
 }
 
 /*
- * Have so many requests of others committed that round robin must have reached @first, the first
- * request of @cl? Then the proposer's load is no excuse.
+ * Must round robin have reached @first, the first request of @cl? Then the proposer's load is no
+ * excuse. In one round, each other key has one request, and so has each other id of the client's key.
+ * The rounds count from when the batches that were in flight have committed.
  */
 static bool passed_over(struct pbft_core *c, struct pbft_client *cl,
 			const struct pbft_pending *first)
 {
 	struct pbft_client_timing *t = &cl->timing;
-	struct pbft_pace *p = &c->pace;
+	const u64 all = c->schedule.committed;
+	struct pbft_client_key *key = cl->key;
 
-	if (t->t != first->t || t->clock <= p->began || t->since < cl->wait_since)
-		*t = (struct pbft_client_timing){ first->t, p->clock, c->now, p->committed };
-	return p->committed - t->committed >
-	       c->client_count + min_t(u32, c->pending_total, PBFT_KEY_USERS) +
-	       2ULL * c->cfg.pipeline * c->cfg.batch_max;
+	if (t->t != first->t || t->clock <= c->pace.began || t->since < cl->wait_since)
+		*t = (struct pbft_client_timing){
+			.t = first->t, .clock = c->pace.clock, .since = c->now, .seq = c->last_committed,
+		};
+	if (!t->counting) {
+		t->counting = c->last_committed - t->seq >= IN_FLIGHT * c->cfg.pipeline;
+		t->all = all;
+		t->own = key->committed;
+	}
+	if (pbft_key_may_be_held(c, key))
+		key->last_turn = all;
+	return all - max(t->all, key->last_turn) > c->client_count ||
+	       key->committed - t->own > key->user_count;
 }
 
 /* What one examination of the waiting requests has found. */
@@ -216,12 +250,12 @@ static void charge(struct pbft_core *c, const struct lateness *found)
 		return;
 	/* The others may have committed the request without us. */
 	c->status_soon |= p->stall >= c->cfg.t_resend;
-	peer->debt = min(peer->debt + late, 2 * c->cfg.t_base);
+	peer->debt = min(peer->debt + late, DEBT_KEPT * c->cfg.t_base);
 	p->stall = min(p->stall + late, peer->debt);
 	peer->longest_stall = max(peer->longest_stall, p->stall);
 	peer->longest_wait = max(peer->longest_wait, found->longest_wait);
-	if (c->view_batches && peer->debt >= c->cfg.t_base / 2 &&
-	    peer->debt - peer->longest_stall >= c->cfg.t_base / 8)
+	if (c->view_batches && peer->debt >= debt_max(c) &&
+	    peer->debt - peer->longest_stall >= c->cfg.t_base / REPEATED_PART)
 		pbft_accuse(c, PBFT_SLOW_REQUESTS, peer->longest_wait);
 }
 
@@ -243,8 +277,7 @@ static void examine(struct pbft_core *c)
 		list_for_each_entry(cl, &c->waiting, wait_node) {
 			if (!left--)
 				break;
-			if (!pbft_client_deferred(c, cl))
-				time_client(c, cl, &found);
+			time_client(c, cl, &found);
 		}
 	}
 	charge(c, &found);
@@ -256,7 +289,7 @@ void pbft_pace_committed(struct pbft_core *c, const struct pbft_batch *b)
 {
 	struct pbft_pace *p = &c->pace;
 
-	if (has_requests_to_time(c) && !pbft_within(c, p->checked_at, p->allowance / 16))
+	if (has_requests_to_time(c) && !pbft_within(c, p->checked_at, p->allowance / COMMIT_PART))
 		examine(c);
 	else
 		advance_clock(c);
@@ -274,13 +307,15 @@ void pbft_pace_committed(struct pbft_core *c, const struct pbft_batch *b)
 static void time_machine(struct pbft_core *c, u64 round_trip, u64 flush)
 {
 	struct pbft_pace *p = &c->pace;
+	const u64 slow = max(MACHINE_FACTOR * p->allowance, c->cfg.t_base / MACHINE_PART);
 
 	follow_proposer(c);
-	if (!may_judge(c) || round_trip + flush < max(4 * p->allowance, c->cfg.t_base / 32))
+	/* A userspace replica does not answer while it executes. */
+	if (!may_judge(c) || round_trip + flush < slow + p->credit)
 		p->slow_since = 0;
 	else if (!p->slow_since)
 		p->slow_since = c->now;
-	else if (c->view_batches && !pbft_within(c, p->slow_since, c->cfg.t_base / 2))
+	else if (c->view_batches && !pbft_within(c, p->slow_since, debt_max(c)))
 		pbft_accuse(c, 2 * flush > round_trip ? PBFT_SLOW_DISK : PBFT_SLOW_MACHINE,
 			    2 * flush > round_trip ? flush : round_trip);
 }
@@ -294,6 +329,7 @@ void pbft_on_ping(struct pbft_core *c, const struct pbft_packet *pkt)
 	c->pace.left_out &= ~BIT_ULL(pkt->head.sender);
 	if (le32_to_cpu(m->flags) & PBFT_PING_LEFT_OUT)
 		c->pace.left_out |= BIT_ULL(pkt->head.sender);
+	pbft_schedule_reported(c, pkt->head.sender, le32_to_cpu(m->flags));
 	if (pkt->head.seq) {
 		pbft_ping_answer(c, pkt);
 	} else if (pbft_ping_measured(c, pkt->head.sender, sent, flush)) {
@@ -321,7 +357,7 @@ void pbft_pace_tick(struct pbft_core *c)
 	struct pbft_pace *p = &c->pace;
 
 	/* A NEW-VIEW must not wait long for the VIEW-CHANGEs of faster replicas. */
-	if (c->vc_timer && !pbft_within(c, c->vc_timer, c->cfg.t_base / 16))
+	if (c->vc_timer && !pbft_within(c, c->vc_timer, c->cfg.t_base / EXCLUDE_PART))
 		p->excluded = 0;
 	examine(c);
 	if (!is_active(c)) {
@@ -329,6 +365,7 @@ void pbft_pace_tick(struct pbft_core *c)
 		p->counted = 0;
 		p->excused = 0;
 	} else if (!pbft_within(c, p->pinged_at, pbft_ping_interval(c))) {
+		/* Let the older times fade. */
 		p->counted /= 2;
 		p->excused /= 2;
 		pbft_ping_all(c);
@@ -338,6 +375,7 @@ void pbft_pace_tick(struct pbft_core *c)
 u64 pbft_pace_due(const struct pbft_core *c)
 {
 	const struct pbft_pace *p = &c->pace;
+	const u64 often = c->cfg.t_resend / 2;
 	u64 at = U64_MAX, since, pause;
 
 	/* Until a peer answers, which an older release does not, other timers drive the PINGs. */
@@ -347,10 +385,11 @@ u64 pbft_pace_due(const struct pbft_core *c)
 		return at;
 	/* The longer nothing commits, the less precision is needed. */
 	since = list_first_entry(&c->waiting, struct pbft_client, wait_node)->wait_since;
-	pause = (c->now - max(since, p->active_at)) / 4;
-	pause = max(pause, p->allowance / 4);
-	pause = min(pause, c->cfg.t_resend / 2);
-	since = max(since + min(relay_after(p), c->cfg.t_resend / 2), p->checked_at + pause);
+	pause = c->now - max(since, p->active_at);
+	pause = max(pause, p->allowance) / PRECISION;
+	/* advance_clock() ignores what exceeds t_resend, so leave room for a late timer. */
+	pause = min(pause, often);
+	since = max(since + min(relay_after(p), often), p->checked_at + pause);
 	return min(at, since);
 }
 

@@ -136,7 +136,8 @@ static void unpick(struct pbft_core *c)
 
 		cl->prop_next = min(cl->prop_next, c->pick_req[i]->t);
 		cl->prop_seq = c->next_seq - 1;
-		cl->key->in_flight--;
+		cl->key->proposed--;
+		cl->key->in_batch--;
 		pbft_client_proposable(c, cl);
 	}
 }
@@ -297,7 +298,7 @@ void pbft_propose(struct pbft_core *c)
 	if (c->cfg.turn)
 		rotate_proposer(c);
 	while (may_propose(c) && in_flight(c) < c->cfg.pipeline) {
-		if (pbft_schedule_has_keys(&c->schedule) && pbft_schedule_next(c)) {
+		if (!list_empty(&c->schedule.ready) && pbft_schedule_next(c)) {
 			c->burst_waits = c->burst && in_flight(c);
 			if (c->burst_waits || gathers(c) || !propose_one(c))
 				break;

@@ -58,6 +58,7 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 u64 pbft_peers_present(const struct pbft_core *c);
 bool pbft_is_leaving(const struct pbft_core *c, u32 id);
 bool pbft_proposer_left(const struct pbft_core *c);
+bool pbft_successor_is_absent(const struct pbft_core *c);
 void pbft_follow_departed(struct pbft_core *c);
 int pbft_hand_over(struct pbft_core *c, bool leaving);
 

@@ -68,8 +68,8 @@ static void on_retransmit(struct pbft_core *c, struct pbft_client *cl,
 	if (c->cfg.read_only || c->cfg.crash_only ||
 	    (cl->pend_session == cl->session && p->t < cl->next))
 		pbft_read_owed(c, cl, p);
-	/* The proposer probably has a deferred request. If not, we relay it once it is overdue. */
-	if (!pbft_client_deferred(c, cl))
+	/* The proposer probably has the requests of a held key. If not, we relay overdue ones. */
+	if (!pbft_key_may_be_held(c, cl->key))
 		pbft_relay_to_proposer(c, p);
 }
 
@@ -296,7 +296,6 @@ void pbft_request_add(struct pbft_core *c, const struct pbft_packet *pkt,
 				    le32_to_cpu(msg->op_len));
 	cl->pend_low = cl->pend_count ? min(cl->pend_low, t) : t;
 	cl->pend_count++;
-	cl->key->pending++;
 	c->pending_total++;
 	c->cnt.requests++;
 	if (list_empty(&cl->wait_node))

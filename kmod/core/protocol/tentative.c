@@ -114,7 +114,7 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 	if (!pbft_results_ok(a->batch, results, count))
 		return -EINVAL;
 	a->answered = true;
-	pbft_schedule_charge(c, a->batch, results);
+	pbft_schedule_executed(c, a->batch, results);
 	for (i = 0; i < count; i++) {
 		a->answers[i].status = results[i].status;
 		a->answers[i].reply = answer(c, &a->batch->items[i], a->seq, &results[i]);

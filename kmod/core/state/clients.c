@@ -35,23 +35,12 @@ static void init_committed(const struct pbft_core *c, struct pbft_client *cl)
 	cl->committed_session.next = 1;
 }
 
-static void init_key(struct pbft_client_key *key, u32 owner)
+static void init_key(struct pbft_client_key *key)
 {
 	INIT_LIST_HEAD(&key->users);
 	INIT_LIST_HEAD(&key->large_node);
 	INIT_LIST_HEAD(&key->ready);
 	INIT_LIST_HEAD(&key->turn_node);
-	INIT_LIST_HEAD(&key->recent_node);
-	key->daemon = pbft_is_daemon(owner);
-	key->window = PBFT_KEY_WINDOW_MIN;
-}
-
-static void exit_key(struct pbft_core *c, struct pbft_client_key *key)
-{
-	pbft_schedule_forget(&c->schedule, key);
-	list_del_init(&key->turn_node);
-	if (c->schedule.lightest == key)
-		c->schedule.lightest = NULL;
 }
 
 static struct pbft_client *create(struct pbft_core *c, u32 id, struct pbft_client *owner)
@@ -66,8 +55,9 @@ static struct pbft_client *create(struct pbft_core *c, u32 id, struct pbft_clien
 		return NULL;
 	}
 	if (!owner)
-		init_key(cl->key, id);
+		init_key(cl->key);
 	list_add_tail(&cl->user_node, &cl->key->users);
+	cl->key->user_count++;
 	cl->pending = c->no_pending;
 	cl->id = id;
 	cl->owner = owner ?: cl;
@@ -116,7 +106,6 @@ void pbft_pending_remove(struct pbft_core *c, struct pbft_client *cl,
 	p->buf = NULL;
 	p->msg = NULL;
 	cl->pend_count--;
-	cl->key->pending--;
 	c->pending_total--;
 	/*
 	 * If @p was the client's next request to be proposed, take the client off the list of
@@ -252,8 +241,9 @@ static void destroy(struct pbft_core *c, struct pbft_client *cl)
 		at = &(*at)->hash_next;
 	*at = cl->hash_next;
 	list_del(&cl->user_node);
+	cl->key->user_count--;
 	if (cl->owner == cl) {
-		exit_key(c, cl->key);
+		list_del_init(&cl->key->turn_node);
 		kfree(cl->key);
 	}
 	kfree(cl);

@@ -125,7 +125,6 @@ struct pbft_client {
 	/* Node on core->waiting (oldest first), linked while the client's request timer runs. */
 	struct list_head wait_node;
 	u64 wait_since;
-	u64 turn_by;		/* key->served by which its turn must have come; 0: not set */
 	struct pbft_client_timing timing;
 	u64 forwarded_at;	/* when we last forwarded an overdue request to the primary */
 	/*

@@ -18,7 +18,10 @@ struct pbft_client_timing {
 	u64 t;			/* its number */
 	u64 clock;		/* pbft_pace.clock when it became the first */
 	u64 since;		/* the real time then */
-	u64 committed;		/* pbft_pace.committed then */
+	u64 seq;		/* the last committed batch then */
+	/* Once the batches in flight have committed: the committed requests of all keys, and its own. */
+	bool counting;
+	u64 all, own;
 };
 
 /* A replica's statement that the proposer is slow. */
@@ -54,9 +57,7 @@ struct pbft_pace {
 	/* Time that counts against the proposer. It does not advance while there is an excuse. */
 	u64 clock, clock_at;
 	u64 credit;		/* time that is excused in advance */
-	u64 executing_until;	/* how long the proposer may still need for a long batch */
 	u64 counted, excused;	/* recent time in which the clock advanced, and did not */
-	u64 committed;		/* number of committed requests */
 
 	/* The view and the proposer that we are timing, and @clock when either changed. */
 	u64 view, began;

@@ -41,7 +41,6 @@ void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl)
 		return;
 	cl->wait_since = c->now;
 	list_add_tail(&cl->wait_node, &c->waiting);
-	cl->turn_by = 0;
 }
 
 /*
@@ -153,7 +152,7 @@ static void propose_from_start(struct pbft_core *c, struct pbft_client *cl)
 	cl->prop_session = cl->committed_known ? max(cl->session, cl->committed_session.session) : cl->session;
 	cl->prop_next = pbft_committed_next(cl, cl->prop_session);
 	cl->prop_seq = 0;
-	cl->key->last_seq = 0;
+	cl->key->proposed_seq = 0;
 	pbft_client_proposable(c, cl);
 }
 

@@ -52,7 +52,8 @@ static void send_ping(struct pbft_core *c, u32 to, u64 query)
 		m->took = cpu_to_le64(a ? a->took : 0);
 		m->accused = cpu_to_le16(a ? a->accused : 0);
 		m->cause = cpu_to_le16(a ? a->cause : PBFT_SLOW_NONE);
-		m->flags = cpu_to_le32(pbft_is_left_out(c) ? PBFT_PING_LEFT_OUT : 0);
+		m->flags = cpu_to_le32((pbft_is_left_out(c) ? PBFT_PING_LEFT_OUT : 0) |
+				       pbft_schedule_report(c));
 	}
 	pbft_send_after(c, 0, BIT_ULL(to), PBFT_AUTH_MAC, buf);
 }
@@ -131,6 +132,23 @@ u64 pbft_allowance_needed(const struct pbft_core *c, u32 id)
 }
 
 /*
+ * Return the replicas whose round trips count. Those of a replaced proposer would excuse its
+ * successor, even for seconds after it has recovered. So they count only if a quorum needs it.
+ */
+static u64 measured_replicas(const struct pbft_core *c)
+{
+	u64 answering = 0, replaced = 0;
+
+	for (u32 i = 0; i < c->n; i++) {
+		if (c->pace.peer[i].unanswered < UNANSWERED_MAX)
+			answering |= BIT_ULL(i);
+		if (i != c->proposer && pbft_allowance_needed(c, i))
+			replaced |= BIT_ULL(i);
+	}
+	return pbft_is_quorum(&c->voters, answering & ~replaced) ? answering & ~replaced : answering;
+}
+
+/*
  * The allowance is two round trips and flushes, and a margin for scheduling. We take the (f + 1)-th
  * longest round trip, with the proposer's counted as the longest. If f + 1 replaced proposers have
  * needed more, one of them was correct, and the allowance is what they needed. That ends a series
@@ -139,14 +157,14 @@ u64 pbft_allowance_needed(const struct pbft_core *c, u32 id)
 void pbft_allowance_update(struct pbft_core *c)
 {
 	u64 value[PBFT_N_MAX], all = pbft_all_voters(&c->voters), longest = 0, delay;
+	const u64 counted = measured_replicas(c) & ~BIT_ULL(c->proposer);
 	struct pbft_pace *p = &c->pace;
 	u32 i;
 
 	for (i = 0; i < c->n; i++) {
 		const struct pbft_pace_peer *peer = &p->peer[i];
-		bool counts = i != c->proposer && peer->unanswered < UNANSWERED_MAX;
 
-		value[i] = counts ? peer->delay + 2 * peer->deviation : 0;
+		value[i] = counted & BIT_ULL(i) ? peer->delay + 2 * peer->deviation : 0;
 		longest = max(longest, value[i]);
 	}
 	value[c->proposer] = longest;

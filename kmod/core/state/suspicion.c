@@ -106,6 +106,26 @@ static bool on_expired(struct pbft_core *c, struct pbft_client *cl)
 }
 
 /*
+ * Could the replicas have ordered a valid request? No client can silence a replica or stall its
+ * disk. PINGs prove nothing, because they do not wait for the disk. Neither do early votes, so while
+ * a batch is stuck we need a quorum's STATUS messages, which are then frequent.
+ */
+static bool replicas_work(const struct pbft_core *c, u64 timeout)
+{
+	const u64 seen = max(c->primary_seen_at, c->peers[c->proposer].status_at);
+	u64 working = BIT_ULL(c->self);
+
+	if (!pbft_proposes(c) && !pbft_within(c, seen, 3 * c->cfg.t_heartbeat / 2))
+		return false;
+	if (c->max_seen <= c->last_committed || pbft_within(c, c->commit_progress, timeout / 2))
+		return true;
+	for (u32 i = 0; i < c->n; i++)
+		if (pbft_within(c, c->peers[i].status_at, timeout / 2 + c->cfg.t_status))
+			working |= BIT_ULL(i);
+	return pbft_is_quorum(&c->voters, working);
+}
+
+/*
  * The view is ending. Count this view change against each key with a request that has waited for
  * @timeout or longer, because that request may have caused it. But if NACKs have named the key that
  * stalled the view, the others have only waited behind it.
@@ -116,8 +136,7 @@ void pbft_clients_expired(struct pbft_core *c, u64 timeout)
 			       c->max_seen + c->held_count > c->last_committed;
 	struct pbft_client *cl;
 
-	/* A proposer that has missed its heartbeat is at fault: no client can silence it. */
-	if (!pbft_proposes(c) && !pbft_within(c, c->peers[c->proposer].heard, 3 * c->cfg.t_heartbeat / 2))
+	if (!replicas_work(c, timeout))
 		return;
 restart:
 	list_for_each_entry(cl, &c->waiting, wait_node) {

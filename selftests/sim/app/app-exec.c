@@ -183,6 +183,8 @@ static u32 cost_of(const struct sim_node *node, const struct pbft_batch *batch, 
 	if (!sim->plan.cost)
 		return 0;
 	pbft_batch_req(batch, i, &req);
+	if (sim->plan.work)
+		return sim->plan.work(node->id, req.client, req.t);
 	cost = sim->plan.cost >> prng_mix(sim->seed + req.client) % 4 * 2;
 	return 1 + cost - prng_mix(sim->now + node->id) % (cost / 4 + 1);
 }

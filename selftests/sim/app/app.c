@@ -16,6 +16,20 @@ static void queue_pop(struct sim_app *app)
 	app->q_head++;
 }
 
+static u64 execution_time(const struct sim_node *node, const struct app_item *it)
+{
+	const bool executes = it->type == PBFT_OUT_APPLY || it->type == PBFT_OUT_TENTATIVE;
+	u64 us = 0;
+
+	for (u32 i = 0; executes && i < pbft_batch_count(it->batch); i++) {
+		struct pbft_batch_req req;
+
+		pbft_batch_req(it->batch, i, &req);
+		us += node->sim->plan.work(node->id, req.client, req.t);
+	}
+	return us * 1000;
+}
+
 void app_schedule(struct sim_node *node)
 {
 	struct sim *sim = node->sim;
@@ -27,6 +41,10 @@ void app_schedule(struct sim_node *node)
 		return;
 	if (sim->now < app->slow_until)
 		delay = prng_range(&sim->rng_app, 10 * MS, sim->plan.cfg.t_base / 2);
+	if (sim->plan.work)
+		delay += execution_time(node, queue_head(app));
+	if (sim->plan.one_thread)
+		node->paused_until = max(node->paused_until, sim->now + delay);
 	app->working = true;
 	ev = sim_event_add(sim, sim->now + delay, SIM_EV_APP, node->id);
 	ev->gen = app->gen;

@@ -126,16 +126,16 @@ static void look_at_keys(struct sim_node *node)
 
 	for (u32 i = 0; i < node->sim->client_count; i++) {
 		struct pbft_client_key *key = pbft_client_find(c, PBFT_CLIENT_ID_MIN + i)->key;
-		u32 bytes = 0, pending = 0;
+		u32 bytes = 0, users = 0;
 		struct pbft_client *cl;
 
 		list_for_each_entry(cl, &key->users, user_node) {
 			bytes += bytes_of(c, cl);
-			pending += cl->pend_count;
+			users++;
 		}
-		if (bytes != key->bytes || pending != key->pending)
-			sim_violation(node->sim, "15 bounds: replica %u has %u bytes and %u requests of key %u, it counts %u and %u",
-				      node->id, bytes, pending, i, key->bytes, key->pending);
+		if (bytes != key->bytes || users != key->user_count)
+			sim_violation(node->sim, "15 bounds: replica %u has %u bytes and %u ids of key %u, it counts %u and %u",
+				      node->id, bytes, users, i, key->bytes, key->user_count);
 		total += bytes;
 		excess += bytes - min(bytes, c->memory.reserve);
 	}

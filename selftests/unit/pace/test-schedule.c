@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tests the scheduling among client keys, on four cores with the default settings in virtual time.
- * Every message takes one step. Clients send to all replicas, so that all backups time them.
+ * Tests the scheduling among client keys with all 128 ids of a key, which pbft-sim-keys cannot have.
+ * Four cores run in virtual time, and every message takes one step. Clients send to all replicas, so
+ * that all backups time them.
  */
-#include "core/base/relay_ids.h"
 #include "core/internal.h"
 #include "../tap.h"
 
@@ -19,12 +19,11 @@ struct load {
 	u32 owner, ids, depth;
 	u32 cost;		/* of a request, in microseconds */
 	u64 think;		/* the pause after a result */
-	u64 slow_request;	/* the number of one that takes 40 ms */
+	u64 cheap;		/* the first so many requests of each id take 1 us */
 	bool neglected;		/* the primary never gets the requests of the first id */
 
 	u64 sent[PBFT_KEY_USERS], done[PBFT_KEY_USERS];
 	u64 total, done_at, longest_gap;
-	u32 deferred;		/* steps in which a backup did not time the first id */
 };
 
 static struct replica {
@@ -148,7 +147,7 @@ static void execute(struct replica *r)
 		for (u32 i = 0; i < count; i++) {
 			const struct pbft_batch_item *it = &out->batch->items[i];
 			const struct load *l = load_of(it->client);
-			const u32 cost = it->t == l->slow_request ? 40000 : l->cost;
+			const u32 cost = it->t <= l->cheap ? 1 : l->cost;
 
 			results[i].cost = cost - cost / 50 * (r - replicas);
 			time += results[i].cost * US;
@@ -207,12 +206,8 @@ static void run(struct load a, struct load b, u64 ms)
 	for (r = replicas; r < replicas + N; r++)
 		start(r);
 	for (; now < begin + ms * MS; now += STEP) {
-		for (struct load *l = loads; l < loads + 2; l++) {
-			const struct pbft_core *backup = replicas[2].core;
-
-			submit(l);
-			l->deferred += pbft_client_deferred(backup, pbft_client_find(backup, l->owner));
-		}
+		submit(&loads[0]);
+		submit(&loads[1]);
 		for (r = replicas; r < replicas + N; r++)
 			r->arrived = r->sent;
 		for (r = replicas; r < replicas + N; r++) {
@@ -242,67 +237,28 @@ static u64 heavy_percent(u64 ms)
 	return loads[1].total * loads[1].cost / ms / 10;
 }
 
-static void test_share(const char *what, struct load victim, struct load hostile, u64 ms)
-{
-	u64 alone;
-
-	run(victim, heavy(0, 0, 0), 100);
-	alone = loads[0].total * ms / 100;
-	run(victim, hostile, ms);
-	ok(loads[0].total * 100 >= alone * 40, "%s: the other key keeps 40 percent (%llu)", what,
-	   (unsigned long long)(loads[0].total * 100 / alone));
-	ok(!view && loads[1].total, "%s: both are served, and no backup blames the proposer", what);
-}
-
 static void test_expensive(void)
 {
-	test_share("expensive requests", light, heavy(128, 64, 30000), 3000);
-	ok(heavy_percent(3000) >= 20 && heavy_percent(3000) < 30, "a key with a long queue pays double");
-	ok(!loads[0].deferred && loads[1].deferred, "backups defer only the expensive key");
-	ok(loads[0].longest_gap < 150 * MS, "a first burst is not ordered before its cost is known");
-	test_share("one expensive request at a time", light, heavy(1, 1, 150000), 3000);
-	ok(heavy_percent(3000) >= 40, "the expensive key keeps 40 percent too");
-}
-
-static void test_floods(void)
-{
-	const struct load busy = { .owner = LIGHT, .ids = 1, .depth = 64, .cost = 100 };
-
-	test_share("a flood", light, heavy(128, 64, 20), 500);
-	ok(!loads[0].deferred, "a light key is not deferred beside a flood");
-	test_share("a flood that costs only its ordering", light, heavy(128, 64, 1), 200);
-	ok(loads[1].total < 20000, "full batches are charged");
-	test_share("two saturating keys", busy, heavy(128, 64, 30000), 1500);
-	ok(heavy_percent(1500) + loads[0].total * busy.cost / 15000 >= 90, "they leave no time unused");
-}
-
-static void test_alone(void)
-{
-	struct load ticks = light;
-
-	run(once, heavy(128, 64, 30000), 3000);
-	ok(heavy_percent(3000) >= 90 && !view, "a key has the time that another leaves");
-	ok(loads[0].total == 4 && loads[0].longest_gap < once.think + 70 * MS,
-	   "an occasional request waits for at most two expensive ones");
-	ticks.owner = PBFT_RELAYS - 1;
-	run(ticks, heavy(128, 64, 30000), 3000);
-	ok(heavy_percent(3000) >= 95 && !view, "no key is held back for a daemon's requests");
-	run(once, heavy(1, 64, 1), 100);
-	ok(loads[1].total > 64 * 100 / 2, "a key's window opens");
+	run(light, heavy(128, 64, 30000), 6000);
+	ok(!view && loads[0].longest_gap < 600 * MS, "beside expensive requests, a key waits 0.6 timeouts");
+	ok(heavy_percent(6000) >= 90, "and the applications do not idle for it");
+	run(light, heavy(2, 2, 400000), 5000);
+	ok(loads[1].total >= 10 && !view, "requests that exceed a key's work are still served");
 }
 
 static void test_limits(void)
 {
-	struct load neglected = heavy(32, 1, 500), unlucky = light;
+	struct load changing = heavy(128, 64, 2000), neglected = heavy(32, 1, 500);
 
-	run(light, heavy(2, 2, 400000), 5000);
-	ok(loads[1].total >= 7 && !view, "a key in deep debt does not starve");
+	run(light, heavy(128, 64, 20), 500);
+	ok(!view && loads[0].longest_gap < 20 * MS && heavy_percent(500) >= 90,
+	   "a flood gets all the time, and delays another key by 512 requests");
+	changing.cheap = 20;
+	run(light, changing, 3000);
+	ok(loads[0].longest_gap < 520 * changing.cost * US, "so does a key whose requests become expensive");
 	neglected.neglected = true;
-	run(once, neglected, 3000);
+	run(once, neglected, 1500);
 	ok(view, "a proposer that serves only the key's other ids is replaced");
-	unlucky.slow_request = 20;
-	run(unlucky, heavy(1, 1, 10), 150);
-	ok(!loads[0].deferred && loads[0].total >= loads[1].total, "one pause does not put a light key in debt");
 	stall_at = 10 * MS;
 	run(light, heavy(0, 0, 0), 400);
 	ok(loads[0].total > 100 && !view, "a stall of the proposer's application does not stop a light key");
@@ -312,8 +268,6 @@ static void test_limits(void)
 int main(void)
 {
 	test_expensive();
-	test_floods();
-	test_alone();
 	test_limits();
 	diag("replicas with one thread");
 	one_thread = true;

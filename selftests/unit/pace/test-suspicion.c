@@ -62,8 +62,8 @@ static void test_probation(void)
 static void time_out(bool proposer_lives)
 {
 	p.now += p.cfg.t_base;
-	if (proposer_lives)
-		p.core->peers[1].heard = p.now;
+	for (u32 i = proposer_lives ? 1 : 2; i < PEERS_N; i++)
+		p.core->peers[i].status_at = p.now;
 	pbft_set_now(p.core, p.now);
 	pbft_clients_expired(p.core, p.cfg.t_base);
 }

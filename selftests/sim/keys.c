@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * pbft-sim-keys checks how client keys share a cluster, in the simulation of pbft-sim-drag.
+ *
+ * usage: pbft-sim-keys [TEXT]	check the cases whose "GROUP: NAME." contains TEXT, and print TAP
+ */
+#include <stdio.h>
+#include "../unit/tap.h"
+#include "drag.h"
+
+#define SILENT		DRAG_SILENT
+#define TRICKLE		{ .burst = 1, .pause = 200 * MS }
+#define WAITING		{ .burst = 1 }		/* a client that waits for each result */
+#define BURSTS		{ .burst = 16, .pause = 1500 * MS }
+#define COSTS(us)	{ .cost = (us) }
+#define EXPENSIVE(ms)	{ .cost = 1000 * (ms), .begins = DRAG_BEGIN }
+
+struct keys_case {
+	const char *name;
+	struct drag_setup setup;
+	u64 limit;
+};
+
+static const struct keys_case healthy[] = {
+	{ "bursts on long links",
+	  .setup = { .keys = { BURSTS, SILENT, SILENT }, .hop = 25 * MS, .until = 30 * SEC } },
+	{ "bursts on slow disks",
+	  .setup = { .keys = { BURSTS, SILENT, SILENT }, .flush = 60 * MS, .until = 200 * SEC } },
+	{ "a trickle on long links",
+	  .setup = { .keys = { COSTS(20), SILENT, TRICKLE }, .hop = 25 * MS } },
+	{ "a trickle on slow disks",
+	  .setup = { .keys = { COSTS(20), SILENT, TRICKLE }, .flush = 60 * MS } },
+	{ "a trickle beside saturated daemons",
+	  .setup = { .keys = { COSTS(1000), SILENT, TRICKLE }, .hop = 25 * MS } },
+	{ "batches of much work",
+	  .setup = { .keys = { EXPENSIVE(5), SILENT, TRICKLE }, .hop = 25 * MS, .until = 30 * SEC } },
+	{ "a fast primary and rare PINGs",
+	  .setup = { .keys = { EXPENSIVE(5), SILENT, TRICKLE }, .slowness = { 50 }, .status = 500 * MS,
+		     .hop = 5 * MS, .until = 30 * SEC } },
+	{ "a trickle beside mixed costs",
+	  .setup = { .keys = { { .cost = 30000, .every = 100 }, SILENT, TRICKLE }, .hop = 25 * MS } },
+	{ "a trickle beside saturated daemons with one thread",
+	  .setup = { .keys = { COSTS(5000), SILENT, TRICKLE }, .hop = 5 * MS, .one_thread = true,
+		     .until = 30 * SEC } },
+	{ "saturated daemons with one thread on long links",
+	  .setup = { .keys = { COSTS(1000), SILENT, TRICKLE }, .hop = 25 * MS, .one_thread = true } },
+	{ "one slow backup",
+	  .setup = { .keys = { COSTS(1000), SILENT, TRICKLE }, .slowness = { [3] = 200 },
+		     .hop = 10 * MS, .until = 5 * SEC } },
+	{ "a fast primary",
+	  .setup = { .keys = { COSTS(1000), SILENT, TRICKLE }, .slowness = { 50 } } },
+	{ "a slow primary below its capacity",
+	  .setup = { .keys = { { .cost = 1000, .burst = 16, .pause = 200 * MS }, SILENT, TRICKLE },
+		     .slowness = { 150 } } },
+	{ "ids that wait for longer than the timeout",
+	  .setup = { .keys = { COSTS(20), COSTS(20), COSTS(20) }, .batch_max = 1, .hop = 90 * MS,
+		     .until = 30 * SEC } },
+};
+
+/* The limit is the longest wait of the third key. */
+static const struct keys_case hostile[] = {
+	{ "expensive requests", { .keys = { EXPENSIVE(30), SILENT, WAITING } }, 600 * MS },
+	{ "expensive requests and one thread",
+	  { .keys = { EXPENSIVE(30), SILENT, WAITING }, .one_thread = true }, 600 * MS },
+	{ "expensive requests and a faster primary",
+	  { .keys = { EXPENSIVE(30), SILENT, WAITING }, .slowness = { 50 } }, 600 * MS },
+	{ "expensive requests and a slower primary",
+	  { .keys = { EXPENSIVE(30), SILENT, WAITING }, .slowness = { 190 } }, 600 * MS },
+	/* It takes a second to notice the dead one. */
+	{ "expensive requests, a slow backup and a dead one",
+	  { .keys = { EXPENSIVE(30), SILENT, WAITING }, .slowness = { [1] = 150 }, .dead = 8,
+	    .from = 5 * SEC }, 600 * MS },
+	{ "expensive requests on long links",
+	  { .keys = { EXPENSIVE(30), SILENT, WAITING }, .hop = 25 * MS }, 600 * MS },
+	{ "very expensive requests", { .keys = { EXPENSIVE(150), SILENT, WAITING } }, 600 * MS },
+	{ "expensive requests of seven keys",
+	  { .keys = { EXPENSIVE(30), EXPENSIVE(30), WAITING }, .own_keys = true }, 7 * 300 * MS },
+	{ "expensive requests of seven keys and a slower primary",
+	  { .keys = { EXPENSIVE(30), EXPENSIVE(30), WAITING }, .own_keys = true, .slowness = { 130 } },
+	  7 * 300 * MS },
+	{ "expensive requests of seven earlier keys",
+	  { .keys = { EXPENSIVE(5), EXPENSIVE(5), { .begins = 5 * SEC } }, .own_keys = true,
+	    .until = 12 * SEC }, 2 * 7 * 300 * MS },
+	/* The first requests may all be cheap, as in the next case. */
+	{ "expensive requests among cheap ones",
+	  { .keys = { { .cost = 30000, .every = 2, .begins = DRAG_BEGIN }, SILENT, WAITING }, .from = 15 * SEC },
+	  600 * MS },
+	{ "expensive requests after cheap ones",
+	  { .keys = { { .cost = 30000, .cheap = 200 }, SILENT, WAITING }, .batch_max = 8 },
+	  (2 * 4 * 8 + 1) * 30 * MS },
+	{ "a flood", { .keys = { COSTS(20), SILENT, WAITING }, .hop = 5 * MS, .until = 2 * SEC },
+	  50 * MS },
+};
+
+/* The primary is Byzantine. The limit is the time until it is replaced. */
+static const struct keys_case starved[] = {
+	{ "a key", { .keys = { COSTS(20), SILENT, TRICKLE }, .delay = 10 * MS }, 1500 * MS },
+	{ "a key after a long load",
+	  { .keys = { COSTS(20), SILENT, TRICKLE }, .delay = 20 * MS, .hop = 5 * MS, .batch_max = 16,
+	    .begins_at = 3 * SEC }, 1500 * MS },
+	{ "a key beside a flood",
+	  { .keys = { COSTS(20), COSTS(20), COSTS(20) }, .delay = 10 * MS, .hop = 5 * MS }, 1500 * MS },
+	{ "a key beside expensive requests",
+	  { .keys = { COSTS(20), EXPENSIVE(30), SILENT }, .delay = 2 * SEC, .hop = 5 * MS }, 3 * SEC },
+	{ "a key of expensive requests",
+	  { .keys = { COSTS(5000), SILENT, TRICKLE }, .delay = 25 * MS }, 3 * SEC },
+	{ "one id of an expensive key",
+	  { .keys = { EXPENSIVE(30), SILENT, TRICKLE }, .fault = DRAG_NEGLECT, .delay = 30 * SEC },
+	  6 * SEC },
+};
+
+static struct drag_result run(const char *name, struct drag_setup setup, u64 until)
+{
+	struct drag_result res;
+
+	setup.outstanding = PBFT_CLIENT_WINDOW;
+	setup.until = setup.until ?: until;
+	res = drag_run(&setup);
+	printf("# %s%s:", name, setup.round_robin ? ", round robin" : "");
+	for (u32 key = 0; key < DRAG_KEYS; key++)
+		if (!setup.keys[key].silent)
+			printf(" %.1f op/s, %.1f ms, at most %llu ms;", res.keys[key].rate,
+			       res.keys[key].latency, llu(res.keys[key].longest / MS));
+	printf(" %llu view changes, the first after %llu ms\n", llu(res.views),
+	       llu(res.first_change / MS));
+	return res;
+}
+
+static void check_healthy(const struct keys_case *c)
+{
+	struct drag_setup setup = c->setup;
+	struct drag_result res, plain;
+	double share;
+
+	setup.from = SEC;
+	res = run(c->name, setup, 10 * SEC);
+	setup.round_robin = true;
+	plain = run(c->name, setup, 10 * SEC);
+	/* The rate of bursts depends mostly on their pauses. */
+	share = setup.keys[0].burst ? plain.keys[0].latency / res.keys[0].latency :
+				      res.keys[0].rate / plain.keys[0].rate;
+	ok(!res.views && share >= 0.95, "%s: %.0f percent of round robin's speed, %llu view changes",
+	   c->name, 100 * share, llu(res.views));
+}
+
+static void check_hostile(const struct keys_case *c)
+{
+	const struct drag_result res = run(c->name, c->setup, 30 * SEC);
+
+	ok(!res.views && res.keys[DRAG_SHARED].rate && res.keys[DRAG_THIRD].longest <= c->limit,
+	   "%s: another key waits for %llu of at most %llu ms, %llu view changes", c->name,
+	   llu(res.keys[DRAG_THIRD].longest / MS), llu(c->limit / MS), llu(res.views));
+}
+
+static void check_starved(const struct keys_case *c)
+{
+	struct drag_setup setup = c->setup;
+	struct drag_result res;
+
+	setup.fault = setup.fault ?: DRAG_STARVE;
+	res = run(c->name, setup, (setup.begins_at ?: DRAG_BEGIN) + c->limit);
+	ok(res.views == 1, "a primary that starves %s: replaced after %llu of at most %llu ms",
+	   c->name, llu(res.first_change / MS), llu(c->limit / MS));
+}
+
+static void check_all(const char *group, const struct keys_case *c, u32 count, const char *text,
+		      void (*check)(const struct keys_case *c))
+{
+	for (char name[100]; count--; c++) {
+		snprintf(name, sizeof(name), "%s: %s.", group, c->name);
+		if (strstr(name, text))
+			check(c);
+	}
+}
+
+int main(int argc, char **argv)
+{
+	const char *text = argc > 1 ? argv[1] : "";
+
+	check_all("healthy", healthy, ARRAY_SIZE(healthy), text, check_healthy);
+	check_all("hostile", hostile, ARRAY_SIZE(hostile), text, check_hostile);
+	check_all("starved", starved, ARRAY_SIZE(starved), text, check_starved);
+	return done_testing();
+}
