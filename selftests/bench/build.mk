@@ -18,8 +18,8 @@ bench-keys: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench bench-fill)
 
 .PHONY: bench-faults
 ## bench-faults: measure what a faulty replica or client costs (7 minutes); ARGS goes to faults.py
-bench-faults: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-sim-drag faulty-client \
-		torture-inject.so)
+bench-faults: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-sim-drag pbft-sim-keys \
+		faulty-client torture-inject.so)
 	B=$(B) $(bench)/faults.py $(ARGS)
 
 .PHONY: bench-insn

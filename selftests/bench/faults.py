@@ -5,7 +5,9 @@
 Documentation/performance/faults.md describes the method.
 """
 import argparse
+import re
 import signal
+import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -18,6 +20,7 @@ sys.dont_write_bytecode = True
 
 from faulty_cluster import CLIENTS, Cluster     # noqa: E402
 from local import BUILD, Failed, run, stop      # noqa: E402
+from storage import RELEASE, versions           # noqa: E402
 
 PATIENCE = 8    # after so many times Timeout, a slow primary counts as not replaced
 MIB = 1 << 20
@@ -38,6 +41,8 @@ HOSTILE = {
     "partial": "large requests to some replicas", "macs-backups": "MACs right at some backups",
     "macs-primary": "MACs right only at the primary",
 }
+# The groups of pbft-sim-keys, and their targets.
+SIMULATED = {"healthy": "95 %; 0", "starved": "as stated", "hostile": "as stated"}
 
 Options = argparse.Namespace
 
@@ -106,20 +111,66 @@ def adaptive(stack: ExitStack, options: Options) -> Iterator[Row]:
 
 
 def hostile(kind: str, service: str, stack: ExitStack, options: Options) -> Iterator[Row]:
-    seconds = options.mac_seconds if kind == "macs-primary" else options.seconds
+    seconds = options.mac_seconds if kind == "macs-primary" else 2 * options.seconds
     cluster = Cluster(stack, service)
-    normal = cluster.throughput(options.seconds, one_key=True, reference=True)
+    normal = cluster.puts(options.seconds, one_key=True, reference=True)
     view = cluster.view()
     client = cluster.start_faulty_client(kind, seconds + 600)
-    share = cluster.throughput(seconds, one_key=True) / normal
+    beside = cluster.puts(seconds, one_key=True)
     if client.poll() is not None:
         raise Failed("the faulty client has ended early")
     memory = cluster.memory()
     views = cluster.view() - view
+    wait = beside.longest / cluster.timeout
+    # Wrong MACs can stall a view, but are then noticed for at least a minute.
+    most_wait, most_views = (2.5, 1) if kind == "macs-primary" else (0.6, 0)
     yield Row(f"hostile key: {HOSTILE[kind]}" + (f", `{service}`" if service != "mvcc" else ""),
-              f"{percent(share)}; {views} view changes in {seconds:g} s; {memory / MIB:.0f} MiB",
-              f"40 %; 6 in an hour; {CLIENT_MEMORY // MIB} MiB",
-              share >= 0.4 and views <= 6 and memory <= CLIENT_MEMORY)
+              f"waits {wait:.2f} `Timeout`; {views} view changes in {seconds:g} s; "
+              f"{percent(beside.rate / normal.rate)}; {memory / MIB:.0f} MiB",
+              f"{most_wait}; {most_views}; {CLIENT_MEMORY // MIB} MiB",
+              wait <= most_wait and views <= most_views and memory <= CLIENT_MEMORY)
+
+
+def simulated(group: str, stack: ExitStack, options: Options) -> Iterator[Row]:
+    """Each case of pbft-sim-keys checks its own target."""
+    done = subprocess.run([BUILD / "bin/pbft-sim-keys", f"{group}:"], capture_output=True,
+                          text=True, check=False)
+    results = re.findall(r"^(not )?ok \d+ - (.*?): (.*)", done.stdout, re.M)
+    if not results or "Bail out" in done.stdout:
+        raise Failed(f"pbft-sim-keys has failed: {done.stdout[-500:]}")
+    for failed, name, measured in results:
+        yield Row(f"simulated: {name}", measured, SIMULATED[group], not failed)
+
+
+def trickle(workload: str, stack: ExitStack, options: Options) -> Iterator[Row]:
+    """Compare a busy key beside a light one with the same key alone, before and afterwards."""
+    # The database's own flushes slow the puts down every few seconds.
+    cluster, seconds = Cluster(stack), (16 if workload == "put" else 2) * options.seconds
+    for injector in cluster.injectors:
+        injector.delay(flush_ms=60)
+    busy = cluster.client(0, "-w", workload, "--depth", 32, "--value-size", 16000)
+    alone = cluster.measure(busy, seconds, must_work=True).rate
+    view = cluster.view()
+    cluster.spawn("light", *cluster.client(1, "-w", "put", "--rate", 10, "--depth", 4, "--seconds",
+                                           36000))
+    beside = cluster.measure(busy, seconds, must_work=True).rate
+    stop(cluster.processes["light"])
+    share = 2 * beside / (alone + cluster.measure(busy, seconds, must_work=True).rate)
+    views = cluster.view() - view
+    yield Row(f"none: a key busy with `{workload}` beside a trickle, flushes of 60 ms",
+              f"{percent(share)} of its speed alone; {views} view changes", "95 %; 0",
+              share >= 0.95 and not views)
+
+
+def upgrade(stack: ExitStack, options: Options) -> Iterator[Row]:
+    new, old = versions()
+    cluster, seconds = Cluster(stack, daemons=[old, new, old, new]), 10 * options.seconds
+    view = cluster.view()
+    cluster.start_faulty_client("writes", seconds + 600)
+    cluster.puts(seconds, one_key=True)
+    views = cluster.view() - view
+    yield Row(f"hostile key: {HOSTILE['writes']}, two replicas of {RELEASE}",
+              f"{views} view changes in {seconds:g} s", "2", views <= 2)
 
 
 def no_fault(busy: int, stack: ExitStack, options: Options) -> Iterator[Row]:
@@ -156,6 +207,9 @@ ROWS: dict[str, Callable[[ExitStack, Options], Iterator[Row]]] = {
     **{f"key-{kind}": partial(hostile, kind, "mvcc") for kind in HOSTILE},
     **{f"key-{kind}-{service}": partial(hostile, kind, service)
        for service in ("kv", "redis") for kind in ("reads", "writes")},
+    "key-upgrade": upgrade,
+    **{f"sim-{group}": partial(simulated, group) for group in SIMULATED},
+    **{f"trickle-{workload}": partial(trickle, workload) for workload in ("put", "get")},
     "calm-busy": partial(no_fault, 2), "calm-alone": partial(no_fault, 0), "idle": idle,
 }
 

@@ -3,8 +3,10 @@
 import json
 import subprocess
 import sys
+from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
+from typing import NamedTuple
 
 from joined import FIRST_CLIENT, Joined
 from local import BUILD, HERE, MEMORY, Failed, run
@@ -16,13 +18,20 @@ from torturelib import injector     # noqa: E402
 BIN = BUILD / "bin"
 CLIENTS = range(FIRST_CLIENT, FIRST_CLIENT + 8)
 FAULTY_CLIENT = CLIENTS.stop
-WARMUP = 0.5
+WARMUP, TIMEOUT = 0.5, 5
+
+
+class Served(NamedTuple):
+    rate: float
+    longest: float      # in seconds
 
 
 class Cluster(Joined):
-    def __init__(self, stack: ExitStack, service: str = "mvcc") -> None:
+    def __init__(self, stack: ExitStack, service: str = "mvcc",
+                 daemons: Sequence[Path] = (BIN,) * 4) -> None:
         super().__init__(stack, MEMORY, ["--service", service])
         self.service = service
+        self.daemon = lambda i: daemons[i] / "pbftd"
         self.injectors = [injector.create(self.dir / f"inject-{i}") for i in range(4)]
         # Without offload, the injector can delay single datagrams. The store is in memory, so a
         # faulty client must not fill one of the default size.
@@ -59,17 +68,32 @@ class Cluster(Joined):
         self.spawn("load", *self._bench(False), "--seconds", 36000, *options)
         return self.processes["load"]
 
-    def throughput(self, seconds: float, one_key: bool = False, reference: bool = False) -> float:
-        """Return the successful puts per second. A @reference begins once the cluster answers."""
-        if reference:
-            run([*self._bench(one_key), "--warmup", 0, "--ops", 100])
-        argv = [*self._bench(one_key), "--warmup", WARMUP, "--seconds", seconds, "--json", "-",
-                "--timeout", 5]
+    def measure(self, argv: list[object], seconds: float, must_work: bool = False) -> Served:
+        """Run a command of pbft-bench. An operation that fails counts with its timeout."""
+        argv = [*argv, "--warmup", WARMUP, "--seconds", seconds, "--json", "-", "--timeout", TIMEOUT]
         done = subprocess.run(list(map(str, argv)), capture_output=True, text=True, check=False)
         # The statuses 1 and 3 say that some or all operations have failed.
-        if done.returncode not in ((0,) if reference else (0, 1, 3)):
+        if done.returncode not in ((0,) if must_work else (0, 1, 3)):
             raise Failed(f"pbft-bench has failed: {done.stderr[-1500:]}")
-        return 0 if done.returncode == 3 else float(json.loads(done.stdout)["throughput"])
+        if done.returncode == 3:
+            return Served(0, TIMEOUT)
+        report = json.loads(done.stdout)
+        return Served(report["throughput"],
+                      TIMEOUT if done.returncode else report["latency_ns"]["max"] / 1e9)
+
+    def puts(self, seconds: float, one_key: bool = False, reference: bool = False) -> Served:
+        """A @reference begins once the cluster answers, and none of its puts may fail."""
+        if reference:
+            run([*self._bench(one_key), "--warmup", 0, "--ops", 100])
+        return self.measure(self._bench(one_key), seconds, reference)
+
+    def throughput(self, seconds: float, reference: bool = False) -> float:
+        return self.puts(seconds, reference=reference).rate
+
+    def client(self, number: int, *options: object) -> list[object]:
+        """Return the command of pbft-bench for one of the correct keys."""
+        return [BIN / "pbft-bench", "-c", self.conf, "--keys", self.dir, "--clients",
+                CLIENTS[number], *options]
 
     def start_faulty_client(self, fault: str, seconds: float) -> "subprocess.Popen[bytes]":
         self.spawn("faulty", BIN / "faulty-client", "-c", self.conf, "-k", self.key(FAULTY_CLIENT),

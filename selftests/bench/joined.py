@@ -28,6 +28,7 @@ class Joined(Servers):
         *self.ports, port = free_ports(6, socket.SOCK_STREAM)
         self.endpoint = f"127.0.0.1:{port}"
         self.retain = ""        # replaces the retention time of join
+        self.daemon: Callable[[int], Path] = lambda i: programs / "pbftd"
         self.options: Callable[[int], list[str]] = lambda i: []
         self.environment: Callable[[int], dict[str, str]] = lambda i: {}
         self._commands: dict[int, list[str]] = {}
@@ -64,7 +65,7 @@ class Joined(Servers):
         words = self._commands[i]
         if self.retain:
             words[words.index("--retain") + 1] = self.retain
-        self.spawn(f"log-{i}", self.programs / "pbftd", *words, *self.options(i),
+        self.spawn(f"log-{i}", self.daemon(i), *words, *self.options(i),
                    env={**os.environ, **self.environment(i)})
 
     def start_all(self) -> None:
