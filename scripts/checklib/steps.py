@@ -97,14 +97,16 @@ def units() -> list[Test]:
     return [Test(name, command, limit=1800) for name, command in found.items()]
 
 
-def sim() -> list[Test]:
+def sim(more: bool = False) -> list[Test]:
     """Return the simulator runs: some with fixed seeds, and one with fresh seeds."""
     seeds = int(os.environ.get("SIM_SEEDS", "600"))
     run = f"{B}/bin/pbft-sim --jobs {len(CPUS)} --seeds"
+    if more:
+        return [one("sim-twice", f"{run} {seeds // 4} --twice", tap=False),
+                one("sim-modes", f"selftests/sim/modes.sh {B}/bin/pbft-sim {seeds // 4 + 1}"),
+                one("sim-drag", f"{B}/bin/pbft-sim-drag"),
+                one("sim-keys", f"{B}/bin/pbft-sim-keys")]
     return [one("sim-fixed", f"{run} {seeds} --start 1", tap=False),
-            one("sim-twice", f"{run} {seeds // 4} --twice", tap=False),
-            one("sim-modes", f"selftests/sim/modes.sh {B}/bin/pbft-sim {seeds // 4 + 1}"),
-            one("sim-drag", f"{B}/bin/pbft-sim-drag"),
             one("sim-open", f"{B}/bin/pbft-sim-open 1 {seeds // 6 + 1}", tap=False),
             one("sim-open-byzantine", f"{B}/bin/pbft-sim-open 1 8 --too-many", tap=False),
             one("sim-fresh", f"{run} {seeds // 2} --start ${{SIM_START:-$(date +%s)}}", tap=False)]
@@ -176,14 +178,20 @@ STEPS = [
          each(one("scenarios", f"{B}/bin/pbft-scenario selftests/scenarios")),
          programs("pbft-scenario"), "build", CORE),
     Step("sim", CHECK, "the simulator, with fixed seeds and new ones", sim,
-         programs("pbft-sim", "pbft-sim-drag", "pbft-sim-open"), "build"),
+         programs("pbft-sim", "pbft-sim-open"), "build"),
     Step("bench-insn", CHECK, "the instructions of the hot path",
          each(one("bench-insn", make("bench-insn"))), programs("bench-insn"), "units"),
-    Step("torture", CHECK, "six seeds of make torture",
-         each(one("torture", "selftests/torture/torture.py --start 1 --seeds 6")),
+    Step("torture", CHECK, "three seeds of make torture",
+         each(one("torture", "selftests/torture/torture.py --start 1 --seeds 3")),
          "torture-programs", "torture"),
     Step("kselftest", CHECK, "the module: a test of each of its parts", kselftests("kselftest")),
 
+    Step("sim-more", CI, "the simulator's other modes, and the defences against faulty nodes",
+         functools.partial(sim, more=True), programs("pbft-sim", "pbft-sim-drag", "pbft-sim-keys"),
+         "build"),
+    Step("torture-more", CI, "three more seeds of make torture",
+         each(one("torture-more", "selftests/torture/torture.py --start 4 --seeds 3")),
+         "torture-programs", "torture"),
     Step("kselftest-more", CI, "the other short kselftests", kselftests("kselftest-more")),
     Step("demo", CI, "make demo, in short", each(demo("demo-short", ""))),
     Step("docs", CI, "the manual builds without a warning",
@@ -258,7 +266,7 @@ STEPS = [
 ]
 
 # `make quick` has the tests of these steps that costs.txt lacks, and lints the changed files.
-QUICK_STEPS = "units", "scenarios", "sim", "bench-insn"
+QUICK_STEPS = "units", "scenarios", "sim", "sim-more", "bench-insn"
 QUICK_ENVIRONMENT = {"SIM_SEEDS": "80", "CHANGED": "1"}
 QUICK_LINT = Step("lint", ALL, "", each(static("checkpatch", "shell", "python", "kerneldoc", "lua",
                                                "layers", "netlink", "mutants")), "", "static")
