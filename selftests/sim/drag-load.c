@@ -46,7 +46,8 @@ void drag_load_begin(struct sim *sim)
 	for (u32 i = 0; i < SIM_CLIENTS_MAX; i++) {
 		sim->clients[i].scripted = &get;
 		sim->clients[i].next_issue += set->keys[key_of(i)].begins;
-		if (set->keys[key_of(i)].silent || set->keys[key_of(i)].burst)
+		if (set->keys[key_of(i)].silent || set->keys[key_of(i)].burst ||
+		    (set->one_id && i && i < SHARING))
 			sim->clients[i].quota = 0;
 	}
 }

@@ -239,6 +239,19 @@ static void check_single_client(void)
 	   "beside a single client, two pausing primaries in a row are replaced within 1.5 timeouts");
 }
 
+/* The only other backup is the replaced primary, whose round trips must first become short again. */
+static void check_three_replicas(void)
+{
+	const struct drag_case c = {
+		"three replicas",
+		.setup = { .n = 3, .crash_only = true, .keys = { DRAG_SILENT, DRAG_SILENT },
+			   .fault = DRAG_STOPS, .delay = 150 * MS, .runs_for = 5 * MS,
+			   .moves_at = 3 * SEC },
+	};
+
+	ok(run_case(&c, 5 * SEC, 10 * SEC).views == 2, "so are two of three replicas in the crash model");
+}
+
 /* Return the least throughput and the longest latency that any strategy causes. */
 static struct drag_result worst(const struct load *load, struct drag_result *usual)
 {
@@ -307,6 +320,8 @@ int main(int argc, char **argv)
 	check_all(degraded, ARRAY_SIZE(degraded), text, check_degraded);
 	if (strstr("a single client", text))
 		check_single_client();
+	if (strstr("three replicas", text))
+		check_three_replicas();
 	/* The other loads take too long for a test. */
 	if (strstr("adaptive", text)) {
 		check_adaptive(&loads[1]);

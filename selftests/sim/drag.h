@@ -56,6 +56,7 @@ struct drag_setup {
 	u32 outstanding;	/* operations of each of the eight clients; 1 */
 	struct drag_load keys[DRAG_KEYS];
 	bool own_keys;		/* the first six clients have a key each */
+	bool one_id;		/* only the first of them sends */
 	bool round_robin;	/* daemons report no costs, which leaves plain round robin */
 	bool one_thread;	/* a replica receives nothing while it executes, as in userspace */
 	u32 slowness[4];	/* the percentage of a request's cost that each replica needs; 100 */

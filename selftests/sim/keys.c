@@ -21,6 +21,7 @@ struct keys_case {
 	u64 limit;
 };
 
+/* The limit is the percentage of round robin's speed that must be left, by default 95. */
 static const struct keys_case healthy[] = {
 	{ "bursts on long links",
 	  .setup = { .keys = { BURSTS, SILENT, SILENT }, .hop = 25 * MS, .until = 30 * SEC } },
@@ -39,11 +40,21 @@ static const struct keys_case healthy[] = {
 		     .hop = 5 * MS, .until = 30 * SEC } },
 	{ "a trickle beside mixed costs",
 	  .setup = { .keys = { { .cost = 30000, .every = 100 }, SILENT, TRICKLE }, .hop = 25 * MS } },
+	/* These replicas cannot order while they execute, so each Timeout / 4 costs them a commit. */
 	{ "a trickle beside saturated daemons with one thread",
 	  .setup = { .keys = { COSTS(5000), SILENT, TRICKLE }, .hop = 5 * MS, .one_thread = true,
-		     .until = 30 * SEC } },
+		     .until = 30 * SEC }, .limit = 90 },
 	{ "saturated daemons with one thread on long links",
 	  .setup = { .keys = { COSTS(1000), SILENT, TRICKLE }, .hop = 25 * MS, .one_thread = true } },
+	{ "a lone key with slow requests",
+	  .setup = { .keys = { { .cost = 1500000, .every = 2000 }, SILENT, SILENT }, .hop = 10 * MS,
+		     .one_id = true, .until = 30 * SEC } },
+	{ "a lone key whose daemons pause",
+	  .setup = { .keys = { { .cost = 200000, .every = 10000 }, SILENT, SILENT }, .hop = 2 * MS,
+		     .batch_max = 32, .until = 6 * SEC } },
+	{ "a lone key with slow requests and loss",
+	  .setup = { .keys = { EXPENSIVE(600), SILENT, SILENT }, .one_id = true, .loss = 20000,
+		     .until = 120 * SEC } },
 	{ "one slow backup",
 	  .setup = { .keys = { COSTS(1000), SILENT, TRICKLE }, .slowness = { [3] = 200 },
 		     .hop = 10 * MS, .until = 5 * SEC } },
@@ -102,6 +113,11 @@ static const struct keys_case starved[] = {
 	  { .keys = { COSTS(20), COSTS(20), COSTS(20) }, .delay = 10 * MS, .hop = 5 * MS }, 1500 * MS },
 	{ "a key beside expensive requests",
 	  { .keys = { COSTS(20), EXPENSIVE(30), SILENT }, .delay = 2 * SEC, .hop = 5 * MS }, 3 * SEC },
+	{ "a key of one id beside expensive requests",
+	  { .keys = { COSTS(20), EXPENSIVE(30), SILENT }, .one_id = true, .delay = 400 * MS }, 3 * SEC },
+	{ "a key among replicas with one thread",
+	  { .keys = { COSTS(20), COSTS(1000), SILENT }, .one_id = true, .delay = 2 * SEC,
+	    .one_thread = true }, 1500 * MS },
 	{ "a key of expensive requests",
 	  { .keys = { COSTS(5000), SILENT, TRICKLE }, .delay = 25 * MS }, 3 * SEC },
 	{ "one id of an expensive key",
@@ -139,8 +155,9 @@ static void check_healthy(const struct keys_case *c)
 	/* The rate of bursts depends mostly on their pauses. */
 	share = setup.keys[0].burst ? plain.keys[0].latency / res.keys[0].latency :
 				      res.keys[0].rate / plain.keys[0].rate;
-	ok(!res.views && share >= 0.95, "%s: %.0f percent of round robin's speed, %llu view changes",
-	   c->name, 100 * share, llu(res.views));
+	ok(!res.views && 100 * share >= (c->limit ?: 95),
+	   "%s: %.1f percent of round robin's speed, %llu view changes", c->name, 100 * share,
+	   llu(res.views));
 }
 
 static void check_hostile(const struct keys_case *c)

@@ -11,7 +11,8 @@
 
 /*
  * T is the base timeout, and A the allowance. selftests/mutants/faults/pace.txt names the simulator
- * case that fails without each of these.
+ * cases that fail without these. DEBT_KEPT, IN_FLIGHT and TIMED_MAX have none: they matter only after
+ * minutes, or with more ids than the simulator has.
  */
 #define RELAY_PART	2	/* before A / 2, a proposal is probably on its way */
 #define REFUND		16	/* a proposer may be late for one part of its time in so many */
@@ -130,14 +131,32 @@ static bool is_known(const struct pbft_pace *p, const struct pbft_pending *r)
 	return r->timing.known > p->began;
 }
 
-/* Has request @r waited for long enough that the proposer should have proposed it? */
-static bool is_overdue(struct pbft_core *c, struct pbft_pending *r)
+static void set_known(const struct pbft_core *c, struct pbft_pending *r, u64 clock)
+{
+	r->timing.known = clock;
+	r->timing.seq = c->last_committed;
+}
+
+/* Have the batches committed that were in flight when the last committed one was @seq? */
+static bool has_drained(const struct pbft_core *c, u32 seq)
+{
+	return (u32)c->last_committed - seq >= IN_FLIGHT * c->cfg.pipeline;
+}
+
+/*
+ * Has request @r of @cl waited for long enough that the proposer should have proposed it? The clock
+ * may be stopped by the load, so batches count too.
+ */
+static bool is_overdue(struct pbft_core *c, const struct pbft_client *cl, struct pbft_pending *r)
 {
 	struct pbft_pace *p = &c->pace;
 
-	if (r->timing.seen <= p->began)
+	if (r->timing.seen <= p->began) {
 		r->timing.seen = p->clock - min(c->now - r->arrived, p->clock - p->checked_clock);
-	return p->clock - r->timing.seen >= relay_after(p);
+		r->timing.seq = c->last_committed;
+	}
+	return p->clock - r->timing.seen >= relay_after(p) ||
+	       (has_drained(c, r->timing.seq) && !pbft_key_may_be_held(c, cl->key));
 }
 
 /* The proposer has the requests of the batches in flight, so these need no relay. */
@@ -154,36 +173,36 @@ static void skip_proposed(struct pbft_core *c)
 			struct pbft_client *cl = pbft_client_find(c, it->client);
 			struct pbft_pending *r = cl ? pbft_pending_find(cl, it->session, it->t) : NULL;
 
-			if (r && !is_known(&c->pace, r) && is_overdue(c, r))
-				r->timing.known = r->timing.seen + relay_after(&c->pace);
+			if (r && !is_known(&c->pace, r) && is_overdue(c, cl, r))
+				set_known(c, r, r->timing.seen + relay_after(&c->pace));
 		}
 	}
 }
 
 /*
  * Must round robin have reached @first, the first request of @cl? Then the proposer's load is no
- * excuse. In one round, each other key has one request, and so has each other id of the client's key.
- * The rounds count from when the batches that were in flight have committed.
+ * excuse. No other key is served twice before the client's, and no other id of its key twice before the
+ * client. That holds once the batches have committed that were in flight when the proposer got @first.
  */
 static bool passed_over(struct pbft_core *c, struct pbft_client *cl,
 			const struct pbft_pending *first)
 {
 	struct pbft_client_timing *t = &cl->timing;
-	const u64 all = c->schedule.committed;
-	struct pbft_client_key *key = cl->key;
+	const struct pbft_client_key *key = cl->key;
 
 	if (t->t != first->t || t->clock <= c->pace.began || t->since < cl->wait_since)
 		*t = (struct pbft_client_timing){
 			.t = first->t, .clock = c->pace.clock, .since = c->now, .seq = c->last_committed,
 		};
 	if (!t->counting) {
-		t->counting = c->last_committed - t->seq >= IN_FLIGHT * c->cfg.pipeline;
-		t->all = all;
+		t->counting = has_drained(c, is_known(&c->pace, first) ? first->timing.seq : t->seq);
+		t->round = c->schedule.round;
 		t->own = key->committed;
 	}
 	if (pbft_key_may_be_held(c, key))
-		key->last_turn = all;
-	return all - max(t->all, key->last_turn) > c->client_count ||
+		t->round = c->schedule.round;
+	/* The round in which the key's wait began may have been partly over. */
+	return c->schedule.round > max(t->round, key->round) + 1 ||
 	       key->committed - t->own > key->user_count;
 }
 
@@ -205,9 +224,9 @@ static void time_client(struct pbft_core *c, struct pbft_client *cl, struct late
 	skipped = passed_over(c, cl, first);
 	for (r = first; r && pbft_pending_eligible(c, cl, r);
 	     r = pbft_pending_find(cl, cl->pend_session, r->t + 1)) {
-		if (is_known(p, r) || !(is_overdue(c, r) || (skipped && r == first)))
+		if (is_known(p, r) || !(is_overdue(c, cl, r) || (skipped && r == first)))
 			continue;
-		r->timing.known = p->clock;
+		set_known(c, r, p->clock);
 		r->relayed = 0;
 		pbft_relay_to_proposer(c, r);
 		/* The proposer may have lacked it, so its place in the round begins now. */
@@ -346,10 +365,16 @@ void pbft_on_ping(struct pbft_core *c, const struct pbft_packet *pkt)
 
 /* ---- timers --------------------------------------------------------------- */
 
-/* An idle cluster sends no PINGs, and keeps its last measurements. */
+/*
+ * An idle cluster sends no PINGs, and keeps its last measurements. But a proposer that holds requests
+ * back for lagging backups must learn when they have caught up.
+ */
 static bool is_active(const struct pbft_core *c)
 {
-	return !c->pending && pbft_within(c, c->pace.active_at, c->cfg.t_base);
+	if (c->pending)
+		return false;
+	return pbft_within(c, c->pace.active_at, c->cfg.t_base) ||
+	       (c->schedule.lagging && pbft_proposes(c) && !list_empty(&c->schedule.ready));
 }
 
 void pbft_pace_tick(struct pbft_core *c)

@@ -29,7 +29,7 @@ struct pbft_client_key {
 	u64 cost;		/* the execution time of one request, in ns */
 	u64 held_until;		/* how long the proposer may be executing what we have executed */
 	u64 committed;		/* the number of its committed requests */
-	u64 last_turn;		/* schedule.committed when it was last served or held back */
+	u64 round;		/* schedule.round at the last of them */
 };
 
 struct pbft_client_memory {
@@ -43,10 +43,11 @@ struct pbft_client_memory {
 struct pbft_schedule {
 	struct list_head ready;		/* the keys that the proposer serves round robin */
 	bool has_costs;		/* the application reports how long requests take */
-	u64 committed;		/* the number of committed requests */
+	u64 round;		/* it ends with the batch in which a key is served a second time */
 	u64 released;		/* the last batch that we and a quorum have executed */
 	u64 lagging;		/* the peers whose last PING had PBFT_PING_LAGS */
 	u32 executed[PBFT_N_MAX];	/* the sequence numbers in those PINGs */
+	bool reported;		/* our last PING to the proposer had that flag */
 };
 
 /* ---- client_memory.c ------------------------------------------------------ */
@@ -67,8 +68,8 @@ void pbft_schedule_committed(struct pbft_core *c, const struct pbft_batch *b);
 /* Learn the keys' costs from the @results of batch @b, which may be NULL. */
 void pbft_schedule_executed(struct pbft_core *c, const struct pbft_batch *b,
 			    const struct pbft_result *results);
-/* Return the flags for our PINGs, or take note of those in a PING. */
-u32 pbft_schedule_report(struct pbft_core *c);
+/* Return the flags for a PING to replica @to, or take note of those in a PING. */
+u32 pbft_schedule_report(struct pbft_core *c, u32 to);
 void pbft_schedule_reported(struct pbft_core *c, u32 from, u32 flags);
 /* May a correct proposer be skipping @key, because the key has enough work in flight? */
 bool pbft_key_may_be_held(const struct pbft_core *c, const struct pbft_client_key *key);

@@ -9,6 +9,7 @@
 struct pbft_request_timing {
 	u64 seen;		/* when it arrived, or when the proposer changed */
 	u64 known;		/* when we relayed it to the proposer, or saw it proposed */
+	u32 seq;		/* the low bits of the last committed batch at the later of those */
 	u8 refusals;		/* how often the proposer has refused it */
 	bool wanted;		/* the proposer has asked for it after our offer */
 };
@@ -19,9 +20,9 @@ struct pbft_client_timing {
 	u64 clock;		/* pbft_pace.clock when it became the first */
 	u64 since;		/* the real time then */
 	u64 seq;		/* the last committed batch then */
-	/* Once the batches in flight have committed: the committed requests of all keys, and its own. */
+	/* Once the batches in flight have committed: the round, and its key's committed requests. */
 	bool counting;
-	u64 all, own;
+	u64 round, own;
 };
 
 /* A replica's statement that the proposer is slow. */
@@ -83,6 +84,8 @@ bool pbft_is_left_out(const struct pbft_core *c);
 u64 pbft_ping_interval(const struct pbft_core *c);
 /* Query all peers. Each PING also carries our accusation, if we have one. */
 void pbft_ping_all(struct pbft_core *c);
+/* Send our flags without a query. */
+void pbft_ping_tell(struct pbft_core *c, u32 to);
 void pbft_ping_answer(struct pbft_core *c, const struct pbft_packet *pkt);
 /* Return when we sent the query that @m echoes, or 0 if it echoes none of the last timeout. */
 u64 pbft_ping_echoed(const struct pbft_core *c, const struct pbft_ping *m);

@@ -53,7 +53,7 @@ static void send_ping(struct pbft_core *c, u32 to, u64 query)
 		m->accused = cpu_to_le16(a ? a->accused : 0);
 		m->cause = cpu_to_le16(a ? a->cause : PBFT_SLOW_NONE);
 		m->flags = cpu_to_le32((pbft_is_left_out(c) ? PBFT_PING_LEFT_OUT : 0) |
-				       pbft_schedule_report(c));
+				       pbft_schedule_report(c, to));
 	}
 	pbft_send_after(c, 0, BIT_ULL(to), PBFT_AUTH_MAC, buf);
 }
@@ -76,6 +76,11 @@ void pbft_ping_all(struct pbft_core *c)
 		}
 		send_ping(c, __ffs64(to), c->now + salt(c));
 	}
+}
+
+void pbft_ping_tell(struct pbft_core *c, u32 to)
+{
+	send_ping(c, to, 0);
 }
 
 void pbft_ping_answer(struct pbft_core *c, const struct pbft_packet *pkt)
@@ -133,11 +138,12 @@ u64 pbft_allowance_needed(const struct pbft_core *c, u32 id)
 
 /*
  * Return the replicas whose round trips count. Those of a replaced proposer would excuse its
- * successor, even for seconds after it has recovered. So they count only if a quorum needs it.
+ * successor, even for seconds after it has recovered. So they count only if a quorum needs it, or if
+ * there is no other peer to measure.
  */
 static u64 measured_replicas(const struct pbft_core *c)
 {
-	u64 answering = 0, replaced = 0;
+	u64 answering = 0, replaced = 0, rest;
 
 	for (u32 i = 0; i < c->n; i++) {
 		if (c->pace.peer[i].unanswered < UNANSWERED_MAX)
@@ -145,7 +151,10 @@ static u64 measured_replicas(const struct pbft_core *c)
 		if (i != c->proposer && pbft_allowance_needed(c, i))
 			replaced |= BIT_ULL(i);
 	}
-	return pbft_is_quorum(&c->voters, answering & ~replaced) ? answering & ~replaced : answering;
+	rest = answering & ~replaced;
+	if (pbft_is_quorum(&c->voters, rest) && rest & pbft_others(c) & ~BIT_ULL(c->proposer))
+		return rest;
+	return answering;
 }
 
 /*

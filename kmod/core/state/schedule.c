@@ -3,8 +3,8 @@
  * Shares the cluster's time among client keys (Documentation/internals/fairness.rst).
  *
  * The proposer serves keys round robin. What it has ordered cannot be overtaken, so it skips a key
- * that already has enough work on its way to the applications. Only execution counts as work, and
- * a key is skipped only while the applications have that much to do, so they never idle for it.
+ * that already has enough work on its way to the applications. Only execution counts as work, so
+ * a key is skipped only while the applications have that much to do.
  */
 #include "core/internal.h"
 
@@ -60,14 +60,21 @@ static inline struct pbft_client_key *next_run(const struct pbft_core *c, const 
  * clients need its replies. So its PINGs report its progress while a batch has taken longer than
  * its ordering and execution should.
  */
-u32 pbft_schedule_report(struct pbft_core *c)
+static bool lags(struct pbft_core *c)
 {
 	const struct pbft_slot *s = pbft_slot(c, c->executed.seq + 1);
 	const u64 usual = c->pace.allowance + batch_work_max(c);
 
-	if (c->executed.seq >= c->delivered.seq || (s && pbft_within(c, s->pp_received_at, usual)))
-		return 0;
-	return PBFT_PING_LAGS | (u32)c->executed.seq << PBFT_PING_SEQ_SHIFT;
+	return c->executed.seq < c->delivered.seq && !(s && pbft_within(c, s->pp_received_at, usual));
+}
+
+u32 pbft_schedule_report(struct pbft_core *c, u32 to)
+{
+	const bool lagging = lags(c);
+
+	if (to == c->proposer)
+		c->schedule.reported = lagging;
+	return lagging ? PBFT_PING_LAGS | (u32)c->executed.seq << PBFT_PING_SEQ_SHIFT : 0;
 }
 
 void pbft_schedule_reported(struct pbft_core *c, u32 from, u32 flags)
@@ -81,9 +88,11 @@ void pbft_schedule_reported(struct pbft_core *c, u32 from, u32 flags)
 /* Has a quorum executed batch @seq, which we have? We assume it of a peer that reports no lag. */
 static bool quorum_has_executed(const struct pbft_core *c, u64 seq)
 {
+	/* A proposer must not excuse itself. */
+	const u64 lagging = c->schedule.lagging & c->pace.pinging & ~BIT_ULL(c->proposer);
 	u64 behind = 0;
 
-	for (u64 left = c->schedule.lagging & c->pace.pinging; left; left &= left - 1)
+	for (u64 left = lagging; left; left &= left - 1)
 		if ((s32)((c->schedule.executed[__ffs64(left)] - (u32)seq) << PBFT_PING_SEQ_SHIFT) < 0)
 			behind |= left & -left;
 	return !behind || pbft_is_quorum(&c->voters, (c->pace.pinging & ~behind) | BIT_ULL(c->self));
@@ -122,8 +131,9 @@ static u32 proposed(const struct pbft_core *c, const struct pbft_client_key *key
 
 void pbft_schedule_committed(struct pbft_core *c, const struct pbft_batch *b)
 {
+	bool repeats = false;
+
 	release(c);
-	c->schedule.committed += b->count;
 	for (u32 i = 0, first = 0; i < b->count; first = i) {
 		struct pbft_client_key *key = next_run(c, b, &i);
 
@@ -133,8 +143,10 @@ void pbft_schedule_committed(struct pbft_core *c, const struct pbft_batch *b)
 		key->queued = queued(c, key) + i - first;
 		key->committed += i - first;
 		key->committed_seq = b->seq;
-		key->last_turn = c->schedule.committed;
+		repeats |= i - first > 1 || key->round == c->schedule.round;
+		key->round = c->schedule.round;
 	}
+	c->schedule.round += repeats;
 }
 
 void pbft_schedule_executed(struct pbft_core *c, const struct pbft_batch *b,
@@ -155,6 +167,9 @@ void pbft_schedule_executed(struct pbft_core *c, const struct pbft_batch *b,
 		key->held_until = max(key->held_until, c->now) + HELD_FACTOR * time;
 		key->held_until = min(key->held_until, c->now + HELD_FACTOR * work_max(c));
 	}
+	/* The proposer may be waiting for us, so do not leave the good news to the next PING. */
+	if (unlikely(c->schedule.reported) && !lags(c))
+		pbft_ping_tell(c, c->proposer);
 }
 
 /* ---- the proposer --------------------------------------------------------- */
@@ -202,7 +217,7 @@ void pbft_schedule_picked(struct pbft_core *c, struct pbft_client_key *key)
 
 /* ---- the backups ---------------------------------------------------------- */
 
-/* The only evidence that we accept is the work that our own application has for the key. */
+/* The evidence is the key's work in our own log and application, and nothing that the proposer says. */
 bool pbft_key_may_be_held(const struct pbft_core *c, const struct pbft_client_key *key)
 {
 	return c->now < key->held_until || !has_room(c, key);

@@ -33,6 +33,9 @@ static void set_timer(struct sim_node *node)
 	at = max(at, sim->now + 1000);
 	if (node->timer_at > sim->now && node->timer_at <= at)
 		return;
+	/* A timer that has expired during an execution is still to be handled. */
+	if (sim->plan.one_thread && node->timer_at && node->timer_at <= sim->now)
+		return;
 	node->timer_at = at;
 	sim_event_add(sim, at, SIM_EV_TIMER, node->id)->gen = node->incarnation;
 }
