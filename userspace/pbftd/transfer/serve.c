@@ -27,7 +27,7 @@
 /*
  * Even within such bursts, all peers together get only two thirds of our time, and 250 ms of it in
  * one piece. A queue of their requests is then dropped before it can cause a view change. A peer that
- * is not in a burst is exempt, so that the others cannot starve it.
+ * is not in a burst has twice that credit, so that the others cannot starve it.
  */
 #define SHARED_COST(ns)	((ns) * 3 / 2)
 #define SHARED_CREDIT	(125 * NSEC_PER_MSEC)
@@ -64,7 +64,7 @@ static bool may_encode(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft
 {
 	const u64 used = x->budget[peer].encoding;
 
-	if ((used <= now || has_credit(x->encoding, now, SHARED_CREDIT)) &&
+	if (has_credit(x->encoding, now, (used <= now ? 2 : 1) * SHARED_CREDIT) &&
 	    (has_credit(used, now, ENCODE_CREDIT) || has_credit(used, now, encode_credit(s))))
 		return true;
 	x->stats.throttled++;
