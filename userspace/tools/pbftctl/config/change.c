@@ -132,15 +132,11 @@ static size_t restore_defaults(char text[STEPS_BYTES], size_t len, const struct 
 {
 	const u32 named = (strcasestr(text, "CheckpointInterval") ? 1 : 0) |
 			  (strcasestr(text, "InlineMax") ? 2 : 0);
-	char interval[40], inline_max[40];
-	struct pbft_config defaults;
 
-	pbft_config_default(&defaults);
-	sprintf(interval, "\nset CheckpointInterval=%u", defaults.k);
-	sprintf(inline_max, "\nset InlineMax=%u", defaults.inline_max);
 	for (u32 steps = 0; steps < 4; steps++) {
 		const size_t end = len + snprintf(text + len, STEPS_BYTES - len, "%s%s",
-						  steps & 1 ? interval : "", steps & 2 ? inline_max : "");
+						  steps & 1 ? "\nset CheckpointInterval=64" : "",
+						  steps & 2 ? "\nset InlineMax=1024" : "");
 
 		if (!(steps & named) && end < STEPS_BYTES && applies(text, end, c))
 			return end;
