@@ -32,9 +32,9 @@ static struct pbft_client *oldest_waiting(const struct pbft_core *c)
 /*
  * Does our own application lag behind the committed batches, or is the proposer excused by the work
  * that it has just had done (pace.c)? Then the load is the likely cause of a timeout, and we do not
- * suspect the primary. If it passes a client over meanwhile, pace.c accuses it. Return false despite
- * the load once the application has been silent for t_max (TimeoutMax), or a client has waited that
- * long.
+ * suspect the primary. If it passes a client over meanwhile, pace.c accuses it. Return false
+ * despite the load once the application has been silent for t_max (TimeoutMax), or a client has
+ * waited that long.
  */
 static bool is_loaded(const struct pbft_core *c)
 {

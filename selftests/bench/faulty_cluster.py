@@ -70,7 +70,8 @@ class Cluster(Joined):
 
     def measure(self, argv: list[object], seconds: float, must_work: bool = False) -> Served:
         """Run a command of pbft-bench. An operation that fails counts with its timeout."""
-        argv = [*argv, "--warmup", WARMUP, "--seconds", seconds, "--json", "-", "--timeout", TIMEOUT]
+        argv = [*argv, "--warmup", WARMUP, "--seconds", seconds, "--json", "-",
+                "--timeout", TIMEOUT]
         done = subprocess.run(list(map(str, argv)), capture_output=True, text=True, check=False)
         # The statuses 1 and 3 say that some or all operations have failed.
         if done.returncode not in ((0,) if must_work else (0, 1, 3)):

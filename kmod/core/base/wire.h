@@ -442,7 +442,7 @@ struct pbft_ping {
 
 /* The sender misses votes, and asks for a COMMITTED as soon as each batch commits. */
 #define PBFT_PING_LEFT_OUT	0x01
-/* Its application lags. The upper bits of the flags are the lower ones of its last executed batch. */
+/* Its application lags. The flags' upper bits are the lower ones of its last executed batch. */
 #define PBFT_PING_LAGS		0x02
 #define PBFT_PING_SEQ_SHIFT	8
 

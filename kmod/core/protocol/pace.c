@@ -11,20 +11,20 @@
 
 /*
  * T is the base timeout, and A the allowance. selftests/mutants/faults/pace.txt names the simulator
- * cases that fail without these. DEBT_KEPT, IN_FLIGHT and TIMED_MAX have none: they matter only after
- * minutes, or with more ids than the simulator has.
+ * cases that fail without these. DEBT_KEPT, IN_FLIGHT and TIMED_MAX have none: they matter only
+ * after minutes, or with more ids than the simulator has.
  */
 #define RELAY_PART	2	/* before A / 2, a proposal is probably on its way */
 #define REFUND		16	/* a proposer may be late for one part of its time in so many */
 #define DEBT_PART	2	/* a debt of T / 2 is noticed well before a timeout would be */
 #define REPEATED_PART	8	/* T / 8 of the debt must be more than the longest stall */
 #define DEBT_KEPT	2	/* at most 2 T, so that a lone accuser forgets within a minute */
-#define SLOWER		2	/* the proposer's application may take so many times as long as ours */
-#define BATCH_CREDIT	2	/* full batches excuse at most 2 A in advance, which covers jitter */
+#define SLOWER		2	/* the proposer's daemon may take so many times as long as ours */
+#define BATCH_CREDIT	2	/* full batches excuse at most 2 A in advance, for jitter */
 #define IN_FLIGHT	2	/* pipelines that may have been proposed before our relay arrived */
 #define STRETCH_MAX	8	/* under load, clients expect at most so many grace periods */
-#define COMMIT_PART	16	/* a commit ends a wait, so measure it then, unless done within A / 16 */
-#define PRECISION	4	/* timers measure a wait to a quarter of it, or of A if that is longer */
+#define COMMIT_PART	16	/* a commit ends a wait, so measure it then, to A / 16 */
+#define PRECISION	4	/* timers measure a wait to a quarter of it, or of A */
 #define MACHINE_FACTOR	4	/* a machine is slow if its answers take more than 4 A, */
 #define MACHINE_PART	32	/* and more than T / 32, which a scheduler's delays seldom reach */
 #define EXCLUDE_PART	16	/* a NEW-VIEW waits T / 16 to leave out a replaced proposer */
@@ -75,7 +75,7 @@ static void advance_clock(struct pbft_core *c)
 /* The proposer executes the same batches as we do, but perhaps more slowly. */
 void pbft_pace_executed(struct pbft_core *c, u64 took)
 {
-	/* The clock has stood still if we have one thread, and will take that time from the credit. */
+	/* With one thread the clock has stood still, and will take that time from the credit. */
 	const u64 most = c->cfg.t_base + c->now - c->pace.clock_at;
 
 	c->pace.credit = min(c->pace.credit + SLOWER * took, most);
@@ -181,8 +181,9 @@ static void skip_proposed(struct pbft_core *c)
 
 /*
  * Must round robin have reached @first, the first request of @cl? Then the proposer's load is no
- * excuse. No other key is served twice before the client's, and no other id of its key twice before the
- * client. That holds once the batches have committed that were in flight when the proposer got @first.
+ * excuse. No other key is served twice before the client's, and no other id of its key twice before
+ * the client. That holds once the batches have committed that were in flight when the proposer got
+ * @first.
  */
 static bool passed_over(struct pbft_core *c, struct pbft_client *cl,
 			const struct pbft_pending *first)
@@ -366,8 +367,8 @@ void pbft_on_ping(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- timers --------------------------------------------------------------- */
 
 /*
- * An idle cluster sends no PINGs, and keeps its last measurements. But a proposer that holds requests
- * back for lagging backups must learn when they have caught up.
+ * An idle cluster sends no PINGs, and keeps its last measurements. But a proposer that holds
+ * requests back for lagging backups must learn when they have caught up.
  */
 static bool is_active(const struct pbft_core *c)
 {

@@ -9,7 +9,7 @@
 struct pbft_request_timing {
 	u64 seen;		/* when it arrived, or when the proposer changed */
 	u64 known;		/* when we relayed it to the proposer, or saw it proposed */
-	u32 seq;		/* the low bits of the last committed batch at the later of those */
+	u32 seq;		/* the low bits of last_committed at the later of those */
 	u8 refusals;		/* how often the proposer has refused it */
 	bool wanted;		/* the proposer has asked for it after our offer */
 };
@@ -20,7 +20,7 @@ struct pbft_client_timing {
 	u64 clock;		/* pbft_pace.clock when it became the first */
 	u64 since;		/* the real time then */
 	u64 seq;		/* the last committed batch then */
-	/* Once the batches in flight have committed: the round, and its key's committed requests. */
+	/* Once the batches in flight have committed: the round, and key->committed. */
 	bool counting;
 	u64 round, own;
 };

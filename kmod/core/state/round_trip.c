@@ -138,8 +138,8 @@ u64 pbft_allowance_needed(const struct pbft_core *c, u32 id)
 
 /*
  * Return the replicas whose round trips count. Those of a replaced proposer would excuse its
- * successor, even for seconds after it has recovered. So they count only if a quorum needs it, or if
- * there is no other peer to measure.
+ * successor, even for seconds after it has recovered. So they count only if a quorum needs it, or
+ * if there is no other peer to measure.
  */
 static u64 measured_replicas(const struct pbft_core *c)
 {

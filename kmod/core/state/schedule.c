@@ -9,8 +9,8 @@
 #include "core/internal.h"
 
 /*
- * A key may have this part of the timeout as expected work in flight. Other keys wait for that work.
- * With less, the applications would idle on long links.
+ * A key may have this part of the timeout as expected work in flight. Other keys wait for that
+ * work. With less, the applications would idle on long links.
  */
 #define WORK_PART	4
 /* One batch has at most this part of that work, so that the next commits while it executes. */
@@ -217,7 +217,7 @@ void pbft_schedule_picked(struct pbft_core *c, struct pbft_client_key *key)
 
 /* ---- the backups ---------------------------------------------------------- */
 
-/* The evidence is the key's work in our own log and application, and nothing that the proposer says. */
+/* The evidence is the key's work in our log and application, and nothing that the proposer says. */
 bool pbft_key_may_be_held(const struct pbft_core *c, const struct pbft_client_key *key)
 {
 	return c->now < key->held_until || !has_room(c, key);

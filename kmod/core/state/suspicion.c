@@ -107,8 +107,8 @@ static bool on_expired(struct pbft_core *c, struct pbft_client *cl)
 
 /*
  * Could the replicas have ordered a valid request? No client can silence a replica or stall its
- * disk. PINGs prove nothing, because they do not wait for the disk. Neither do early votes, so while
- * a batch is stuck we need a quorum's STATUS messages, which are then frequent.
+ * disk. PINGs prove nothing, because they do not wait for the disk. Neither do early votes, so
+ * while a batch is stuck we need a quorum's STATUS messages, which are then frequent.
  */
 static bool replicas_work(const struct pbft_core *c, u64 timeout)
 {
