@@ -4,7 +4,7 @@ soak-progs = $(addprefix $(B)/bin/,pbftctl pbftd pbft-etcd)
 SOAK_MB ?= 1000
 
 .PHONY: soak soak-kernel
-## soak: restarts and lost disks under Kubernetes' load, with SOAK_MB=1000 (10 minutes)
+## soak: restarts and lost disks under Kubernetes' load, with SOAK_MB=1000 (12 minutes)
 soak:
 	scripts/deps.sh build etcd archives
 	$(MAKE) -s -j$(shell nproc) $(soak-progs)
