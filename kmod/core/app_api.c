@@ -127,6 +127,9 @@ static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *resu
 		return -EINVAL;
 	c->executed = s->head;
 	pbft_schedule_executed(c, s->cbatch, results);
+	/* The proposer may be waiting for us, so do not leave this to the next PING. */
+	if (pbft_schedule_caught_up(c))
+		pbft_ping_tell(c, c->proposer);
 	if (seq <= c->logged.highest_sent) {
 		pbft_logged_executed(c, s->cbatch, results);
 		return 0;

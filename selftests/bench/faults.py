@@ -42,7 +42,8 @@ HOSTILE = {
     "macs-primary": "MACs right only at the primary",
 }
 # The groups of pbft-sim-keys, and their targets.
-SIMULATED = {"healthy": "95 % (90 with one thread); 0", "starved": "as stated", "hostile": "as stated"}
+SIMULATED = {"healthy": "95 % (90 with one thread); 0",
+             "starved": "as stated", "hostile": "as stated"}
 
 Options = argparse.Namespace
 

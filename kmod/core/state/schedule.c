@@ -77,6 +77,11 @@ u32 pbft_schedule_report(struct pbft_core *c, u32 to)
 	return lagging ? PBFT_PING_LAGS | (u32)c->executed.seq << PBFT_PING_SEQ_SHIFT : 0;
 }
 
+bool pbft_schedule_caught_up(struct pbft_core *c)
+{
+	return unlikely(c->schedule.reported) && !lags(c);
+}
+
 void pbft_schedule_reported(struct pbft_core *c, u32 from, u32 flags)
 {
 	c->schedule.lagging &= ~BIT_ULL(from);
@@ -167,9 +172,6 @@ void pbft_schedule_executed(struct pbft_core *c, const struct pbft_batch *b,
 		key->held_until = max(key->held_until, c->now) + HELD_FACTOR * time;
 		key->held_until = min(key->held_until, c->now + HELD_FACTOR * work_max(c));
 	}
-	/* The proposer may be waiting for us, so do not leave the good news to the next PING. */
-	if (unlikely(c->schedule.reported) && !lags(c))
-		pbft_ping_tell(c, c->proposer);
 }
 
 /* ---- the proposer --------------------------------------------------------- */
