@@ -17,7 +17,7 @@ bench-keys: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench bench-fill)
 	B=$(B) $(bench)/keys.py $(ARGS)
 
 .PHONY: bench-faults
-## bench-faults: measure what a faulty replica or client costs (7 minutes); ARGS goes to faults.py
+## bench-faults: measure what a faulty replica or client costs (10 minutes); ARGS goes to faults.py
 bench-faults: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-sim-drag pbft-sim-keys \
 		faulty-client torture-inject.so)
 	B=$(B) $(bench)/faults.py $(ARGS)
