@@ -488,7 +488,7 @@ void peers_enter(struct peers *p, u64 view, u64 base, char app)
 
 int peers_execute(struct peers *p, u64 seq, u32 len)
 {
-	static const u8 zeros[8];
+	static const u8 zeros[PBFT_OP_MAX];
 	struct pbft_result r = { .len = len, .data = zeros };
 
 	return pbft_executed(p->core, p->now, seq, &r, 1);
