@@ -34,7 +34,7 @@ ENVIRONMENT = """ACCEL CBMC CC CFLAGS CHANGED COVERAGE_SEEDS DEADLINE ETCD EVERY
 class Cost(NamedTuple):
     """A row of costs.txt."""
     seconds: int = 0
-    step: str = "kselftest"
+    step: str = ""      # empty for the first step of the test's kind
     racing: bool = False
 
 
@@ -42,12 +42,13 @@ class Cost(NamedTuple):
 def costs() -> dict[str, Cost]:
     lines = Path(__file__).with_name("costs.txt").read_text("ascii").splitlines()
     rows = (line.split() for line in lines if line and not line.startswith("#"))
-    table = {name: Cost(int(seconds), rest[0] if rest else "kselftest", "racing" in rest)
+    table = {name: Cost(int(seconds), rest[0] if rest else "", "racing" in rest)
              for name, seconds, *rest in rows}
     for name, row in table.items():
-        # A kselftest in an unknown step would never run.
-        if not row.step.startswith("kselftest") or row.step not in {step.name for step in STEPS}:
-            sys.exit(f"check: costs.txt puts {name} into {row.step}, which has no kselftests")
+        # A test in an unknown step would never run.
+        kind = "kselftest" if name.startswith("kselftest-") else "units"
+        if row.step and row.step not in {step.name for step in STEPS if step.name.startswith(kind)}:
+            sys.exit(f"check: costs.txt puts {name} into {row.step}, which has no such tests")
     return table
 
 
@@ -86,7 +87,7 @@ def make(target: str) -> str:
     return f"make -s {target} STEPS= B={B}"
 
 
-def units() -> list[Test]:
+def units(step: str = "units") -> list[Test]:
     """Return the unit tests that the Makefile knows, and the shell tests without the module."""
     listed = subprocess.check_output(["make", "-s", "--no-print-directory", "unit-list"], text=True)
     found = {name: [programs(name)] for name in sorted(listed.split())}
@@ -94,7 +95,8 @@ def units() -> list[Test]:
         for path in sorted(Path("selftests").glob(pattern)):
             shell = path.read_text("utf-8").partition("\n")[0].lstrip("#!").split()
             found[f"{kind}-{path.stem}"] = [*shell, str(path)]
-    return [Test(name, command, limit=1800) for name, command in found.items()]
+    return [Test(name, command, limit=1800) for name, command in found.items()
+            if (cost(name).step or "units") == step]
 
 
 def sim(more: bool = False) -> list[Test]:
@@ -131,7 +133,7 @@ def kselftests(step: str) -> Callable[[], list[Test]]:
                                               f"scripts/kselftest.sh {name}", alone=racing)
 
     return lambda: [test(name) for name in kselftest_names()
-                    if cost(f"kselftest-{name}").step == step]
+                    if (cost(f"kselftest-{name}").step or "kselftest") == step]
 
 
 def debug_kernel() -> list[Test]:
@@ -186,6 +188,8 @@ STEPS = [
          "torture-programs", "torture"),
     Step("kselftest", CHECK, "the module: a test of each of its parts", kselftests("kselftest")),
 
+    Step("units-more", CI, "the tests that build earlier releases, and other long ones",
+         functools.partial(units, "units-more"), "userspace", "units", EVERYTHING),
     Step("sim-more", CI, "the simulator's other modes, and the defences against faulty nodes",
          functools.partial(sim, more=True), programs("pbft-sim", "pbft-sim-drag", "pbft-sim-keys"),
          "build"),
