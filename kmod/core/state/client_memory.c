@@ -63,6 +63,20 @@ static bool is_awaited(struct pbft_core *c, struct pbft_client *cl)
 	return owed && owed->awaited;
 }
 
+/*
+ * A suspected key's request is ordered only if 2f + 1 replicas hold it together. If its ids lost
+ * their requests in turn, that might never happen. So all replicas spare the same id, the lowest.
+ */
+static const struct pbft_client *spared(const struct pbft_client_key *key)
+{
+	const struct pbft_client *cl, *lowest = NULL;
+
+	list_for_each_entry(cl, &key->users, user_node)
+		if (cl->suspected && cl->pend_count && (!lowest || cl->id < lowest->id))
+			lowest = cl;
+	return lowest;
+}
+
 static void lose(struct pbft_core *c, struct pbft_client *cl, enum loss what)
 {
 	if (what == LOSE_REPLIES)
@@ -82,8 +96,11 @@ static bool shrink(struct pbft_core *c, struct pbft_client_key *key)
 	struct pbft_client *cl;
 
 	for (enum loss what = 0; what < LOSSES; what++) {
+		const struct pbft_client *kept = what == LOSE_UNRELAYED ? spared(key) : NULL;
+
 		list_for_each_entry(cl, &key->users, user_node) {
-			lose(c, cl, what);
+			if (cl != kept)
+				lose(c, cl, what);
 			if (key->bytes == before)
 				continue;
 			list_move_tail(&cl->user_node, &key->users);

@@ -82,6 +82,17 @@ static void test_requests(void)
 	peers_stop(&p);
 }
 
+static void test_suspected(void)
+{
+	start(0);
+	pbft_suspect_briefly(p.core, pbft_client_find(p.core, PEERS_CLIENT));
+	for (u32 i = 1; i < 40; i++)
+		peers_request(&p, HOG(i), 1, LARGE);
+	ok(within_total() && is_pending(HOG(1), 1) && !is_pending(HOG(2), 1),
+	   "a suspected key's lowest id keeps its request, as it does at the other replicas");
+	peers_stop(&p);
+}
+
 static void test_replies(void)
 {
 	const struct pbft_result stored = { .len = 2, .data = "ok" };
@@ -185,6 +196,7 @@ static void test_total(void)
 int main(void)
 {
 	test_requests();
+	test_suspected();
 	test_replies();
 	test_idle();
 	test_reassembly();
