@@ -10,9 +10,8 @@
 #include "core/internal.h"
 
 /*
- * T is the base timeout, and A the allowance. selftests/mutants/faults/pace.txt names the simulator
- * cases that fail without these. DEBT_KEPT, IN_FLIGHT and TIMED_MAX have none: they matter only
- * after minutes, or with more ids than the simulator has.
+ * T is the base timeout, and A the allowance. selftests/mutants/faults/pace.txt names the case that
+ * fails without each of these.
  */
 #define RELAY_PART	2	/* before A / 2, a proposal is probably on its way */
 #define REFUND		16	/* a proposer may be late for one part of its time in so many */
@@ -23,7 +22,7 @@
 #define BATCH_CREDIT	2	/* full batches excuse at most 2 A in advance, for jitter */
 #define IN_FLIGHT	2	/* pipelines that may have been proposed before our relay arrived */
 #define STRETCH_MAX	8	/* under load, clients expect at most so many grace periods */
-#define COMMIT_PART	16	/* a commit ends a wait, so measure it then, to A / 16 */
+#define COMMIT_PART	16	/* commits cause at most one examination in each A / 16 */
 #define PRECISION	4	/* timers measure a wait to a quarter of it, or of A */
 #define MACHINE_FACTOR	4	/* a machine is slow if its answers take more than 4 A, */
 #define MACHINE_PART	32	/* and more than T / 32, which a scheduler's delays seldom reach */
@@ -75,7 +74,7 @@ static void advance_clock(struct pbft_core *c)
 /* The proposer executes the same batches as we do, but perhaps more slowly. */
 void pbft_pace_executed(struct pbft_core *c, u64 took)
 {
-	/* With one thread the clock has stood still, and will take that time from the credit. */
+	/* At most T is to remain once advance_clock() has spent credit on the time until now. */
 	const u64 most = c->cfg.t_base + c->now - c->pace.clock_at;
 
 	c->pace.credit = min(c->pace.credit + SLOWER * took, most);
@@ -349,7 +348,7 @@ void pbft_on_ping(struct pbft_core *c, const struct pbft_packet *pkt)
 	c->pace.left_out &= ~BIT_ULL(pkt->head.sender);
 	if (le32_to_cpu(m->flags) & PBFT_PING_LEFT_OUT)
 		c->pace.left_out |= BIT_ULL(pkt->head.sender);
-	pbft_schedule_reported(c, pkt->head.sender, le32_to_cpu(m->flags));
+	pbft_schedule_peer_lags(c, pkt->head.sender, le32_to_cpu(m->flags));
 	if (pkt->head.seq) {
 		pbft_ping_answer(c, pkt);
 	} else if (pbft_ping_measured(c, pkt->head.sender, sent, flush)) {

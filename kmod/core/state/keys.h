@@ -69,8 +69,8 @@ void pbft_schedule_committed(struct pbft_core *c, const struct pbft_batch *b);
 void pbft_schedule_executed(struct pbft_core *c, const struct pbft_batch *b,
 			    const struct pbft_result *results);
 /* Return the flags for a PING to replica @to, or take note of those in a PING. */
-u32 pbft_schedule_report(struct pbft_core *c, u32 to);
-void pbft_schedule_reported(struct pbft_core *c, u32 from, u32 flags);
+u32 pbft_schedule_lag_flags(struct pbft_core *c, u32 to);
+void pbft_schedule_peer_lags(struct pbft_core *c, u32 from, u32 flags);
 /* Has a lag ended that we have reported to the proposer? */
 bool pbft_schedule_caught_up(struct pbft_core *c);
 /* May a correct proposer be skipping @key, because the key has enough work in flight? */

@@ -53,7 +53,7 @@ static void send_ping(struct pbft_core *c, u32 to, u64 query)
 		m->accused = cpu_to_le16(a ? a->accused : 0);
 		m->cause = cpu_to_le16(a ? a->cause : PBFT_SLOW_NONE);
 		m->flags = cpu_to_le32((pbft_is_left_out(c) ? PBFT_PING_LEFT_OUT : 0) |
-				       pbft_schedule_report(c, to));
+				       pbft_schedule_lag_flags(c, to));
 	}
 	pbft_send_after(c, 0, BIT_ULL(to), PBFT_AUTH_MAC, buf);
 }

@@ -13,7 +13,7 @@
  * work. With less, the applications would idle on long links.
  */
 #define WORK_PART	4
-/* One batch has at most this part of that work, so that the next commits while it executes. */
+/* A batch holds at most this part of that work, so that ordering and execution overlap. */
 #define BATCH_PART	4
 /* A key's cost is the mean of about so many requests, so that one outlier does not hold it back. */
 #define SAMPLES		64u
@@ -68,7 +68,7 @@ static bool lags(struct pbft_core *c)
 	return c->executed.seq < c->delivered.seq && !(s && pbft_within(c, s->pp_received_at, usual));
 }
 
-u32 pbft_schedule_report(struct pbft_core *c, u32 to)
+u32 pbft_schedule_lag_flags(struct pbft_core *c, u32 to)
 {
 	const bool lagging = lags(c);
 
@@ -82,7 +82,7 @@ bool pbft_schedule_caught_up(struct pbft_core *c)
 	return unlikely(c->schedule.reported) && !lags(c);
 }
 
-void pbft_schedule_reported(struct pbft_core *c, u32 from, u32 flags)
+void pbft_schedule_peer_lags(struct pbft_core *c, u32 from, u32 flags)
 {
 	c->schedule.lagging &= ~BIT_ULL(from);
 	if (flags & PBFT_PING_LAGS)

@@ -233,6 +233,71 @@ static void test_idle(void)
 	peers_stop(&p);
 }
 
+static void tick_after(u64 time)
+{
+	pass(time);
+	pbft_tick(p.core, p.now);
+	peers_drain(&p);
+}
+
+/* Let request @t wait for about @time, and then commit it. */
+static void commit_late(u64 t, u64 time)
+{
+	const struct peers_batch b = peers_one(t, t);
+
+	peers_request(&p, PEERS_CLIENT, t, 8);
+	for (const u64 end = p.now + time; p.now < end;)
+		tick_among_live_peers();
+	peers_commit(&p, 1, &b);
+	peers_execute(&p, t, 1);
+}
+
+static void test_lone_accuser(void)
+{
+	u64 t = 2;
+
+	peers_window = 64;
+	start();
+	while (t < 30)
+		commit_late(t++, p.cfg.t_base / 3);
+	ok(pbft_accusation_of(p.core, 0) && !p.core->pending, "a backup accuses alone for seconds");
+	pass(40 * p.cfg.t_base);
+	commit_late(t++, 0);
+	commit_late(t++, p.cfg.t_base / 8);
+	commit_late(t++, p.cfg.t_base / 8);
+	ok(!pbft_accusation_of(p.core, 0) && !p.core->pending, "forty timeouts later it has forgotten that");
+	peers_stop(&p);
+	peers_window = 4;
+}
+
+static void test_lag(void)
+{
+	const struct peers_batch b = peers_one(2, 2);
+
+	start();
+	peers_commit(&p, 1, &b);
+	pass(p.cfg.t_base / 4);
+	send_query();
+	peers_forget(&p);
+	peers_execute(&p, 2, 1);
+	peers_drain(&p);
+	ok(p.sent[PBFT_PING] == 1, "a backup that has reported a lag reports its end at once");
+	peers_stop(&p);
+
+	peers_start(&p, true);
+	pass(p.cfg.t_base);
+	measure(0);
+	peers_request(&p, PEERS_CLIENT, 1, 8);
+	peers_request(&p, PEERS_CLIENT, 2, 8);
+	peers_forget(&p);
+	tick_after(p.cfg.t_base / 4);
+	ok(!p.sent[PBFT_PING], "a proposer sends no queries while nothing commits");
+	ping(1, 0, (struct pbft_ping){ .flags = cpu_to_le32(PBFT_PING_LAGS) });
+	tick_after(p.cfg.t_base / 4);
+	ok(p.sent[PBFT_PING], "it does while a backup lags, because that report may be lost");
+	peers_stop(&p);
+}
+
 static void test_rotation(void)
 {
 	start();
@@ -273,6 +338,8 @@ int main(void)
 	test_machine();
 	test_long_batch();
 	test_idle();
+	test_lone_accuser();
+	test_lag();
 	test_rotation();
 	test_many_clients();
 	return done_testing();
