@@ -81,13 +81,14 @@ int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefi
 {
 	const MDB_val first = pbft_key_cmp(prefix, plen, from, flen) < 0 ?
 		(MDB_val){ flen, (void *)from } : (MDB_val){ plen, (void *)prefix };
+	int err;
 
-	*p = (struct pbft_pairs){
-		.op = op, .prefix = prefix, .from = from, .plen = plen, .flen = flen,
-	};
+	*p = (struct pbft_pairs){ .op = op, .from = from, .flen = flen };
 	if (op->read)
 		op->since = max(op->since, pbft_recent_any(op->st));
-	return pbft_scan_start(op->st, &p->scan, &first, false);
+	err = pbft_scan_start(op->st, &p->scan, &first, false);
+	p->scan.prefix = (MDB_val){ plen, (void *)prefix };
+	return err;
 }
 
 int pbft_pairs_next(struct pbft_pairs *p, MDB_val *k, MDB_val *v)
@@ -99,7 +100,7 @@ int pbft_pairs_next(struct pbft_pairs *p, MDB_val *k, MDB_val *v)
 		ret = pbft_scan_next(&p->scan, k, v);
 	} while (ret > 0 && !p->inclusive &&
 		 pbft_key_cmp(p->from, p->flen, k->mv_data, k->mv_size) >= 0);
-	return ret <= 0 ? ret : k->mv_size >= p->plen && !memcmp(k->mv_data, p->prefix, p->plen);
+	return ret;
 }
 
 void pbft_pairs_end(struct pbft_pairs *p)

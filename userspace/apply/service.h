@@ -112,8 +112,8 @@ int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen);
 struct pbft_pairs {
 	struct pbft_op *op;
 	struct pbft_scan scan;
-	const void *prefix, *from;
-	u32 plen, flen;
+	const void *from;
+	u32 flen;
 	bool inclusive;		/* set after pbft_pairs_start() to include @from itself */
 };
 

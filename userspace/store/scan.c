@@ -131,6 +131,12 @@ int pbft_scan_start(struct pbft_store *st, struct pbft_scan *s, const MDB_val *f
 	return 0;
 }
 
+static bool has_prefix(const MDB_val *key, const MDB_val *prefix)
+{
+	return !prefix->mv_size || (key->mv_size >= prefix->mv_size &&
+				    !memcmp(key->mv_data, prefix->mv_data, prefix->mv_size));
+}
+
 int pbft_scan_next(struct pbft_scan *s, MDB_val *key, MDB_val *val)
 {
 	for (u32 deleted = 0;; deleted++) {
@@ -148,6 +154,9 @@ int pbft_scan_next(struct pbft_scan *s, MDB_val *key, MDB_val *val)
 		order = !e ? 1 : s->rc ? -1 : compare_cached(e, &s->key) * (s->backwards ? -1 : 1);
 		*key = order > 0 ? s->key : pbft_cached_key(e);
 		*val = order > 0 ? s->val : pbft_cached_value(e);
+		/* Deleted keys count too, or we would skip all of those that follow the prefix. */
+		if (!has_prefix(key, &s->prefix))
+			return 0;
 		if (order >= 0)
 			move(s, s->backwards ? MDB_PREV : MDB_NEXT);
 		if (order <= 0)

@@ -15,6 +15,7 @@ struct pbft_scan {
 	MDB_val key, val;	/* the LMDB record at the cursor */
 	struct pbft_cached *cached;	/* the next cached key, or NULL */
 	bool backwards;
+	MDB_val prefix;		/* may be set after the start: the scan ends at a key without it */
 };
 
 /*

@@ -179,6 +179,25 @@ static void test_bounds(void)
 	pbft_store_close(st);
 }
 
+/* Purged history follows the deadlines of leases, which each tick of the clock scans. */
+static void test_prefix(void)
+{
+	struct pbft_store *st = test_store("prefix", 0);
+	const MDB_val prefix = { 3, "\0\0\0" };
+	struct pbft_scan scan;
+	MDB_val k, v;
+
+	set(st, 255, 1);
+	for (u32 i = 256; i < 2000; i++)
+		set(st, i, 0);
+	must(st, pbft_scan_start(st, &scan, &prefix, false));
+	scan.prefix = prefix;
+	ok(pbft_scan_next(&scan, &k, &v) == 1 && !pbft_scan_next(&scan, &k, &v) &&
+	   !st->cache.many_tombstones, "a scan does not visit the deleted keys behind its prefix");
+	pbft_scan_end(&scan);
+	pbft_store_close(st);
+}
+
 static void test_failure(void)
 {
 	struct pbft_store *st = test_store("full", 0);
@@ -221,6 +240,7 @@ int main(int argc, char **argv)
 	test_signal();
 	test_trim();
 	test_bounds();
+	test_prefix();
 	test_failure();
 	return done_testing();
 }

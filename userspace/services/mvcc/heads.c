@@ -184,8 +184,9 @@ static int descend(struct mvcc *m, struct mvcc_walk *w, const MDB_val *value)
 static int full_key(struct mvcc *m, struct mvcc_walk *w, const MDB_val *k, struct pbft_slice *key)
 {
 	const u32 start = part_start(w->level);
+	const size_t plen = w->pairs.scan.prefix.mv_size;
 
-	*key = (struct pbft_slice){ (u8 *)k->mv_data + w->pairs.plen, k->mv_size - w->pairs.plen };
+	*key = (struct pbft_slice){ (u8 *)k->mv_data + plen, k->mv_size - plen };
 	if (!start && !mvcc_is_long(*key))
 		return 0;
 	if (start + key->len > min_t(u32, sizeof(w->key), part_start(w->level + 1) + 1))
