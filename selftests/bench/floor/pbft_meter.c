@@ -233,7 +233,9 @@ static void on_send(void *data, struct sk_buff *skb)
 	if (key && stack[depth].context <= WORKER)
 		stack[depth].machine = from;
 	charge(&p);
-	if (key && from == CLIENT && (d.h.type == PBFT_REQUEST || d.h.type == PBFT_READ))
+	/* A busy client may pack so many operations that it sends nothing but fragments. */
+	if (key && from == CLIENT && (d.h.type == PBFT_REQUEST || d.h.type == PBFT_READ ||
+				      (d.h.type == PBFT_FRAGMENT && !run.quorum)))
 		client_sends(&d.h);
 	if (key)
 		remember(key, from == CLIENT ? run.operations * OPERATION : run.machine[from].clock);
