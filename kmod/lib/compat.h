@@ -10,6 +10,7 @@
 #include <linux/eventfd.h>
 #include <linux/hrtimer.h>
 #include <linux/interrupt.h>
+#include <linux/sched/mm.h>
 #include <linux/workqueue.h>
 #include <net/genetlink.h>
 #include <net/udp_tunnel.h>
@@ -29,6 +30,16 @@
 #define HAVE_CURVE25519 1
 #include <crypto/curve25519.h>
 #endif
+
+/*
+ * Like set_active_memcg(). In a softirq that uses a variable of the CPU, and since Linux 6.18 the
+ * softirqs of PREEMPT_RT can preempt each other. Two of them would leave our cgroup behind in that
+ * variable, so there we charge nobody.
+ */
+static inline struct mem_cgroup *pbft_charge_to(struct mem_cgroup *memcg)
+{
+	return IS_ENABLED(CONFIG_PREEMPT_RT) && !in_task() ? NULL : set_active_memcg(memcg);
+}
 
 static inline void pbft_compat_hrtimer_setup(struct hrtimer *timer,
 					     enum hrtimer_restart (*fn)(struct hrtimer *))

@@ -458,7 +458,7 @@ static enum pbft_drop rx_encrypted(struct pbft_instance *inst, struct pbft_rx *r
 
 void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb)
 {
-	struct mem_cgroup *outer = set_active_memcg(inst->memcg);
+	struct mem_cgroup *outer = pbft_charge_to(inst->memcg);
 	struct pbft_rx rx = { .skb = skb };
 	enum pbft_drop drop = PBFT_DROP_SHORT;
 
@@ -495,7 +495,7 @@ out:
 		consume_skb(skb);
 	else
 		kfree_skb(skb);
-	set_active_memcg(outer);
+	pbft_charge_to(outer);
 }
 
 /* Process a queued message. If it was reassembled, @sender is the sender of its fragments. */
@@ -575,7 +575,7 @@ static void queue_work_fn(struct work_struct *work)
 {
 	struct pbft_instance *inst = container_of(work, struct pbft_instance,
 						  queue_work);
-	struct mem_cgroup *outer = set_active_memcg(inst->memcg);
+	struct mem_cgroup *outer = pbft_charge_to(inst->memcg);
 	struct pbft_queue_item *item;
 
 	while ((item = pbft_queue_take(inst))) {
@@ -583,7 +583,7 @@ static void queue_work_fn(struct work_struct *work)
 		pbft_queue_item_free(item);
 		cond_resched();
 	}
-	set_active_memcg(outer);
+	pbft_charge_to(outer);
 }
 
 void pbft_queue_init(struct pbft_instance *inst)

@@ -233,7 +233,7 @@ struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now)
 	 */
 	*now = ktime_get_ns();
 	inst->now = *now;
-	inst->outer_memcg = set_active_memcg(inst->core ? inst->memcg : NULL);
+	inst->outer_memcg = pbft_charge_to(inst->core ? inst->memcg : NULL);
 	return inst->core;
 }
 
@@ -259,7 +259,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 		update_timer(inst, inst->now);
 		deliver = pbft_daemon_take(inst, &delivery);
 	}
-	set_active_memcg(inst->outer_memcg);
+	pbft_charge_to(inst->outer_memcg);
 	spin_unlock(&inst->lock);
 	/* Wake the daemon first, so that it executes while we send to the network. */
 	if (deliver)
