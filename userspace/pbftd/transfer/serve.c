@@ -27,7 +27,7 @@
 /*
  * Even within such bursts, all peers together get only two thirds of our time, and 250 ms of it in
  * one piece. A queue of their requests is then dropped before it can cause a view change. A peer that
- * is not in a burst has twice that credit, so that the others cannot starve it.
+ * is not in a burst has twice that credit and so up to 500 ms, so that the others cannot starve it.
  */
 #define SHARED_COST(ns)	((ns) * 3 / 2)
 #define SHARED_CREDIT	(125 * NSEC_PER_MSEC)
