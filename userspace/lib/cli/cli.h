@@ -57,6 +57,7 @@ void print_error(const char *who, const char *fmt, va_list ap) __attribute__((fo
 /* ---- error.c -------------------------------------------------------------------- */
 
 extern const char *program_name;	/* the prefix of error messages */
+extern bool errors_are_a_log;	/* report_error() drops a line instead of waiting for its reader */
 
 void report_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /*

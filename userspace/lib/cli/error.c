@@ -4,17 +4,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/util/log_room.h"
 #include "options.h"
 #include "output.h"
 #include "version.h"
 #include "cli.h"
 
 const char *program_name;
+bool errors_are_a_log;
 
 void report_error(const char *fmt, ...)
 {
+	static unsigned long dropped;
 	va_list ap;
 
+	if (errors_are_a_log && !pbft_log_has_room(program_name, &dropped))
+		return;
 	va_start(ap, fmt);
 	print_error(program_name ?: program_invocation_short_name, fmt, ap);
 	va_end(ap);

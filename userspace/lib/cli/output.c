@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -9,10 +10,20 @@
 /* The errno of the first failed write. It is saved here because stdio keeps only an error flag. */
 static int lost;
 
+static void end_by(int signal)
+{
+	_exit(128 + signal);
+}
+
 void pbft_output_begin(void)
 {
 	int fd, none;
 
+	/* The process 1 of a container gets only the signals that it handles. */
+	if (getpid() == 1) {
+		signal(SIGTERM, end_by);
+		signal(SIGINT, end_by);
+	}
 	for (fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
 		if (fcntl(fd, F_GETFD) >= 0)
 			continue;

@@ -10,6 +10,8 @@
 #include "lib/util/number.h"
 #include "values.h"
 
+#define DIGITS	"0123456789."
+
 /* The units of each kind, from the largest to the smallest. */
 static const struct unit {
 	int kind;
@@ -25,6 +27,7 @@ static const struct unit {
 	{ RANGE_TIME, "s", NSEC_PER_SEC },
 	{ RANGE_TIME, "ms", 1000000 },
 	{ RANGE_TIME, "us", 1000 },
+	{ RANGE_TIME, "µs", 1000 },
 	{ RANGE_TIME, "ns", 1 },
 };
 
@@ -48,6 +51,20 @@ static bool convert(u64 *out, const char *text, struct range r)
 	return is_time || *out == number * factor;
 }
 
+/* A time may also be a sum of such parts, as Go prints it: 1h30m0s. */
+static bool convert_sum(u64 *out, const char *text, struct range r)
+{
+	const size_t digits = strspn(text, DIGITS), len = digits + strcspn(text + digits, DIGITS);
+	u64 rest;
+
+	if (convert(out, text, r))
+		return true;
+	r.unit = 0;
+	return r.kind == RANGE_TIME && digits && text[len] && strlen(text) < 64 &&
+	       convert(out, strndupa(text, len), r) && convert_sum(&rest, text + len, r) &&
+	       !__builtin_add_overflow(*out, rest, out);
+}
+
 /* Format @value in the largest unit that represents it exactly. */
 static const char *limit_text(char text[32], u64 value, int kind)
 {
@@ -68,7 +85,7 @@ const char *parse_value(u64 *out, const char *text, struct range r)
 	static char expected[128];
 	char min[32], max[32];
 
-	if (convert(out, text, r) && *out >= r.min && *out <= r.max)
+	if (convert_sum(out, text, r) && *out >= r.min && *out <= r.max)
 		return NULL;
 	snprintf(expected, sizeof(expected), "%s from %s to %s", kinds[r.kind],
 		 limit_text(min, r.min, r.kind), limit_text(max, r.max, r.kind));

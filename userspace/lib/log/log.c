@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include "lib/util/clock.h"
 #include "lib/util/escape.h"
+#include "lib/util/log_room.h"
 #include "log.h"
 
 #define ERROR_KEPT	(60 * NSEC_PER_SEC)
@@ -52,6 +53,7 @@ static bool to_journal(void)
 
 void pbft_log(int level, const char *fmt, ...)
 {
+	static __thread unsigned long dropped;
 	char text[1024], line[PBFT_ESCAPED_SIZE(sizeof(text))];
 	va_list ap;
 
@@ -61,6 +63,8 @@ void pbft_log(int level, const char *fmt, ...)
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	save_last(level, text);
+	if (!pbft_log_has_room("pbftd", &dropped))
+		return;
 	pbft_escape(line, sizeof(line), text, strlen(text));
 	if (to_journal())
 		fprintf(stderr, "<%d>%s\n", level, line);
