@@ -236,6 +236,7 @@ static void queue(struct pbft_client *c, struct slot *s)
 	s->callback.owed = false;
 	s->body_asked = false;
 	s->early_resends = 0;
+	s->executed = 0;
 	s->unchanged_resends = 0;
 	s->body[0].used = false;
 	s->body[1].used = false;

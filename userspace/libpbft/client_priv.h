@@ -468,6 +468,8 @@ struct pbft_report;
  * Called when the request in @s is retransmitted. If it is long overdue, ask the replicas for
  * health reports, so that a timeout can be explained.
  */
+/* Return the number at offset @field of struct pbft_report that a quorum has lately reached, or 0. */
+u64 pbft_client_reported_by_quorum(const struct pbft_client *c, size_t field);
 void pbft_client_query_health(struct pbft_client *c, const struct slot *s, u64 now);
 /* Record a replica's verified REPORT. */
 void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
@@ -494,5 +496,14 @@ void pbft_client_expire(struct pbft_client *c, u64 now);
 void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_hello_acked(struct pbft_client *c, u32 replica, u64 now);
 bool pbft_client_may_send(const struct pbft_client *c, const struct slot *s);
+
+/* recover.c */
+/* Call this before a HELLO is repeated. */
+void pbft_client_check_port(struct pbft_client *c, u64 now);
+/*
+ * Call this before the oldest request is retransmitted, with the last batch that the cluster is known
+ * to have executed. Return true if the session is given up instead.
+ */
+bool pbft_client_check_session(struct pbft_client *c, u64 executed, u64 now);
 
 #endif /* PBFT_LIBPBFT_CLIENT_PRIV_H */

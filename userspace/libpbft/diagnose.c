@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * When an operation is long overdue, the client sends a health query to the replicas. Their
- * reports are used only to explain a timeout.
+ * reports explain a timeout, and show whether the cluster works without it (recover.c).
  */
+#include <linux/unaligned.h>
 #include <stdlib.h>
 
 #include "pack.h"
 #include "lib/health/diagnose.h"
 
 #define ASK_EVERY	(500 * NSEC_PER_MSEC)
+#define KEPT_TIMEOUTS	10	/* more than the longest time between two retransmissions */
 
 /* The latest health query and the replicas' answers. All clients of a transport share it. */
 struct health_query {
@@ -27,14 +29,12 @@ static u64 first_expiry(const struct pbft_client *c, const struct slot *s)
 	return c->packer->expires == U64_MAX ? 0 : c->packer->expires;
 }
 
-void pbft_client_query_health(struct pbft_client *c, const struct slot *s, u64 now)
+/* Ask for reports, and keep them until somewhat after @expires. */
+static void ask(struct pbft_client *c, u64 expires, u64 now)
 {
-	const u64 expires = first_expiry(c, s);
 	struct pbft_transport *t = c->transport;
 	struct health_query *q;
 
-	if (expires <= now || now - s->first_sent < (expires - s->first_sent) / 4)
-		return;
 	t->health_query = t->health_query ?: calloc(1, sizeof(*q));
 	q = t->health_query;
 	if (!q || now - q->asked < ASK_EVERY)
@@ -53,6 +53,46 @@ void pbft_client_query_health(struct pbft_client *c, const struct slot *s, u64 n
 	pbft_wire_header(&q->request.hdr, &c->wire, PBFT_REPORT, sizeof(q->request), c->id, 0,
 			 q->seq);
 	pbft_client_to_all(c, &q->request, sizeof(q->request));
+}
+
+void pbft_client_query_health(struct pbft_client *c, const struct slot *s, u64 now)
+{
+	const u64 expires = first_expiry(c, s), t_base = c->cluster->cfg.t_base;
+
+	if (s == slot_of(c, c->oldest) && s->state == SLOT_SENT && now - s->first_sent >= t_base)
+		ask(c, max(expires, now + KEPT_TIMEOUTS * t_base), now);
+	else if (expires > now && now - s->first_sent >= (expires - s->first_sent) / 4)
+		ask(c, expires, now);
+}
+
+u64 pbft_client_reported_by_quorum(const struct pbft_client *c, size_t field)
+{
+	const struct health_query *q = c->transport->health_query;
+	u64 value[PBFT_N_MAX], best = 0;
+
+	for (u32 i = 0; q && i < c->n; i++)
+		value[i] = get_unaligned_le64((const u8 *)&q->reports.seen[i].report + field);
+	for (u32 i = 0; q && i < c->n; i++) {
+		u64 reached = 0;
+
+		for (u32 j = 0; j < c->n; j++)
+			reached |= (u64)(value[j] >= value[i]) << j;
+		if (pbft_is_quorum(&c->voters, reached))
+			best = max(best, value[i]);
+	}
+	return best;
+}
+
+u64 pbft_client_store_limit(struct pbft_client *c)
+{
+	u64 limit;
+
+	if (!c || c->stale || !pbft_transport_claim(c->transport))
+		return 0;
+	limit = pbft_client_reported_by_quorum(c, offsetof(struct pbft_report, state_limit));
+	ask(c, now_ns(), now_ns());
+	pbft_transport_flush(c->transport);
+	return limit;
 }
 
 void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
@@ -85,7 +125,7 @@ static void suspect_key(const struct pbft_client *c, u64 by_tcp, FILE *f)
 	if (pbft_client_silent(c) != pbft_all_voters(&c->voters) || t->other_encrypt)
 		return;
 	if (by_tcp || (t->follow && t->follow->ask.reached))
-		fputs("; the daemons answer by TCP, so they run: this client's key was revoked or replaced, a firewall drops UDP, or the cluster waits for a machine to join; pbftctl doctor on a replica's machine tells which",
+		fputs("; the daemons answer by TCP, so they run: this client's key was revoked or replaced, its cluster file is from before a restore, a firewall drops UDP, or the cluster waits for a machine to join; pbftctl doctor on a replica's machine tells which",
 		      f);
 	else
 		fputs("; replicas that run also ignore a client whose key they do not list", f);

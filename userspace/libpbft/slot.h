@@ -100,6 +100,9 @@ struct slot {
 	 * before @msg changes.
 	 */
 	u64 batch;
+	/* What had executed at the last retransmission; since when, and how often, that has risen. */
+	u64 executed, ignored_since;
+	u32 ignored;
 	/* The replica that is to send the full result, or PBFT_REPLIER_ALL. */
 	u8 replier;
 	/* The encoded REQUEST. msg.len covers its header and body, but not the MACs. */

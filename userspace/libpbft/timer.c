@@ -8,6 +8,7 @@
  * window grows as operations are decided, and halves on loss.
  */
 #include "core/base/pace.h"
+#include "core/base/report.h"
 #include "pack.h"
 
 #define MIN_TIMEOUT	(5 * NSEC_PER_MSEC)
@@ -219,6 +220,10 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 		if (slot_has_replier(s))
 			c->peers[s->replier].avoid_until = now + AVOID_NS;
 	} else {
+		const u64 executed = pbft_client_reported_by_quorum(c, offsetof(struct pbft_report, executed));
+
+		if (s->t == c->oldest && !s->resend_early_at && pbft_client_check_session(c, executed, now))
+			return;
 		back_off(c, now);
 		pbft_client_query_health(c, s, now);
 		c->resent_at = now;
@@ -328,6 +333,7 @@ static void repeat_hello(struct pbft_client *c, u64 now)
 {
 	if (!client_waits(c) || now < pbft_client_hello_due(c))
 		return;
+	pbft_client_check_port(c, now);
 	if (c->held && still_counts(c, c->hello_first_sent, now)) {
 		/*
 		 * Repeat the same HELLO, so that late answers to the earlier copy still count. Wait

@@ -96,6 +96,7 @@ struct pbft_transport {
 	struct fragment_owner *owners;
 	int called;		/* callbacks run during pbft_transport_poll() */
 
+	u64 new_port_at;	/* when the socket last gave up its port */
 	u64 batch;		/* number of the current batch of outgoing datagrams */
 	struct pbft_udp_tx tx;
 	u8 (*mac)[PBFT_MAC_LEN];	/* space for the MAC of each datagram in @tx */

@@ -135,6 +135,8 @@ uint64_t pbft_client_silent(const struct pbft_client *client);
  * key looks, and also a firewall that drops UDP. It is known only while an operation is overdue.
  */
 bool pbft_client_ignored(const struct pbft_client *client);
+/* Return the store's limit in bytes as a quorum last reported it, or 0, and ask for it again. */
+uint64_t pbft_client_store_limit(struct pbft_client *client);
 
 /*
  * A completion callback may submit operations and open and close clients. It must not block:
@@ -161,7 +163,9 @@ typedef void (*pbft_done_fn)(void *arg, int err, uint8_t status,
  *
  * The cluster executes a client's operations strictly in order. So an operation that has timed out
  * keeps its place in the window and is retransmitted until the replicas answer it, because later
- * ones cannot overtake it.
+ * ones cannot overtake it. If a working cluster ignores it for ten times its Timeout, the client
+ * begins a new session, and the operations that it has sent fail with -ETIMEDOUT, whatever their
+ * @timeout.
  *
  * Return 0; -EAGAIN if PBFT_CLIENT_WINDOW operations are outstanding; -EMSGSIZE if @len exceeds
  * PBFT_OP_MAX; -ESTALE; or -ENOMEM.
@@ -256,6 +260,8 @@ struct pbft_client_stats {
 	uint64_t replies, replies_bad;
 	uint64_t view;			/* the view that f + 1 replicas report having reached */
 	uint64_t rtt;			/* smoothed round-trip time in ns; 0: not measured yet */
+	/* Sessions in which a request was ignored. After each, the cluster may have an older state. */
+	uint64_t abandoned;
 };
 
 struct pbft_transport_stats {

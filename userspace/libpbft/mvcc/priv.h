@@ -63,6 +63,7 @@ struct pbft_mvcc {
 	u64 timer_at;		/* lower bound on the expiry times of the timers in @tasks */
 	int called;		/* number of user callbacks that have run during this poll */
 	bool polling, closing;
+	u64 abandoned;		/* that statistic of @client when we last looked */
 	u64 revision;		/* the highest revision that any result has reported */
 
 	struct mvcc_call *uploading[MVCC_UPLOADS];
@@ -267,5 +268,8 @@ void mvcc_call_abandon(struct mvcc_call *c);
  * (admin.c). Return 0 or -ENOMEM.
  */
 int mvcc_admin_send(struct mvcc_call *c);
+
+/* watch.c: end all watches as compacted, because the history may have become another one. */
+void mvcc_watches_end(struct mvcc_watches *ws);
 
 #endif /* PBFT_LIBPBFT_MVCC_PRIV_H */

@@ -365,6 +365,8 @@ static void send_next(struct pbft_mvcc *m, enum mvcc_mode way)
 
 static u64 own_deadline(const struct pbft_mvcc *m)
 {
+	if (m->abandoned != m->client->stats.abandoned)
+		return 0;
 	for (u32 way = 0; way < MVCC_MODES; way++)
 		if (can_send(m, way))
 			return 0;
@@ -382,6 +384,12 @@ u64 pbft_mvcc_deadline(const struct pbft_mvcc *m)
 
 static void run(struct pbft_mvcc *m)
 {
+	if (m->abandoned != m->client->stats.abandoned) {
+		m->abandoned = m->client->stats.abandoned;
+		m->revision = 0;
+		if (m->watches)
+			mvcc_watches_end(m->watches);
+	}
 	run_timers(m, now_ns());
 	m->blocked = false;
 	for (u32 way = 0; way < MVCC_MODES; way++)
@@ -430,6 +438,7 @@ int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client)
 	if (!m)
 		return -ENOMEM;
 	*m = (struct pbft_mvcc){ .client = client, .memory_limit = SIZE_MAX, .timer_at = U64_MAX };
+	m->abandoned = client->stats.abandoned;
 	for (u32 way = 0; way < MVCC_MODES; way++)
 		INIT_LIST_HEAD(&m->queue[way]);
 	INIT_LIST_HEAD(&m->sent);

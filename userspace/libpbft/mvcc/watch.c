@@ -47,7 +47,14 @@ static void update_live(struct pbft_mvcc_watch *w)
 bool mvcc_watch_notify(struct pbft_mvcc_watch *w, int err, const struct pbft_mvcc_update *u)
 {
 	struct pbft_mvcc *m = w->task.m;
+	struct pbft_mvcc_update compacted;
 
+	/* Whichever error an abandoned session causes first, the program must list again. */
+	if (err && w->cursor.next && (w->interrupted || m->abandoned != m->client->stats.abandoned)) {
+		err = PBFT_MVCC_COMPACTED;
+		compacted = (struct pbft_mvcc_update){ .revision = u->revision, .compacted = w->cursor.next };
+		u = &compacted;
+	}
 	w->ended = err;
 	update_live(w);
 	m->called++;
@@ -75,6 +82,19 @@ void mvcc_watches_check(struct mvcc_watches *ws)
 	list_for_each_entry(w, &ws->all, node)
 		if (w->checked && !w->ended)
 			check_soon(w);
+}
+
+void mvcc_watches_end(struct mvcc_watches *ws)
+{
+	struct pbft_mvcc_watch *w;
+
+	list_for_each_entry(w, &ws->all, node) {
+		if (w->ended || !w->cursor.next)
+			continue;
+		w->interrupted = true;
+		mvcc_task_cancel(&w->task);
+		check_soon(w);
+	}
 }
 
 static void fail(struct pbft_mvcc_watch *w, int err, u64 resume)
@@ -143,6 +163,8 @@ static void watch_timer(struct mvcc_task *t, u64 now)
 
 	if (t->m->closing)
 		pbft_mvcc_watch_close(w);
+	else if (w->interrupted)
+		fail(w, PBFT_MVCC_COMPACTED, 0);
 	else if (send_status(w))
 		fail(w, -ENOMEM, 0);
 }

@@ -60,6 +60,7 @@ struct pbft_mvcc_watch {
 	bool member;		/* the group's cursor stands for @cursor */
 	bool checked;		/* the client may read the range, under watches->permissions */
 	bool paused, ended, closed;
+	bool interrupted;	/* its timer is to end it: see mvcc_watches_end() */
 	pbft_mvcc_watch_fn fn;
 	void *arg;
 	struct mvcc_cursor cursor;

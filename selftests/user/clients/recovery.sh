@@ -1,0 +1,56 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# A gateway that keeps running recovers from a cold copy, a stale NAT entry and a small MTU.
+# shellcheck source=selftests/user/lib.sh disable=SC2119,SC2317
+. "${0%/*}/../lib.sh"
+# shellcheck source=selftests/user/libjoined.sh
+. "$USER_TEST/selftests/user/libjoined.sh"
+
+ask() { curl -sN --noproxy '*' -m 150 --unix-socket socket "$@"; }
+put() { ask http://a/v3/kv/put -d "{\"key\":\"YQ==\",\"value\":\"${1:-YQ==}\"}" | grep -q revision; }
+healthy() { ask http://a/health | grep -q '"true"'; }
+drop()
+{
+	nft flush ruleset && nft add table inet path &&
+		nft add chain inet path in '{ type filter hook prerouting priority -500; }' &&
+		nft add rule inet path in "$@" drop
+}
+start_machines() { for n in 0 1 2 3; do run $n; done; }
+
+skip_without curl nft ss
+[ "$(ip -o link | wc -l)" = 1 ] || skip_all "it needs a network namespace"
+ip link set lo mtu 1500 gso_max_segs 1
+join_all --set Timeout=500ms
+pbft-etcd -c app/cluster.conf -k app/client.key -l ./socket --timeout 3 2>log.gateway &
+gateway=$!
+pids="$pids $!"
+logs gateway listening || bail "the gateway does not start"
+
+stop 0 1 2 3 && mkdir copy && cp -a m? copy && start_machines
+for n in 1 2 3 4 5; do within 120 put || bail "the gateway does not write"; done
+ask http://a/v3/watch -d '{"create_request":{"key":"YQ=="}}' >events &
+pids="$pids $!"
+within 120 grep -q created events || bail "no watch"
+# The gateway is stopped, so that it first meets a cluster that has passed its revision again.
+kill -STOP $gateway
+stop 0 1 2 3 && rm -r m? && mv copy/* . && start_machines
+for n in 1 2 3 4 5 6 7 8; do app put other $n || bail "new clients are not served"; done
+kill -CONT $gateway
+healthy
+check_is "after a cold copy, /health is false although reads work" $? 1
+check "the gateway writes again" within 120 put
+check "its watch has ended as compacted" within 120 grep -q compact_revision events
+check "it is healthy then" within 120 healthy
+
+from_port=$(ss -Huanp | sed -n "/pid=$gateway,/s/^[^:]*:\([0-9]*\) .*/\1/p")
+drop udp sport "$from_port" || skip_all "nft does not work"
+check "it leaves a port whose datagrams are dropped" within 120 put
+
+drop meta l4proto udp meta length gt 1280
+large=$(head -c 3000 /dev/zero | base64 -w 0)
+put "$large"
+check_is "a large request is lost on a path with a small MTU" $? 1
+check "small ones pass again" within 120 put
+check "Mtu can be lowered over that path" agree set Mtu=1200
+check "large ones pass then" within 120 put "$large"
+done_testing
