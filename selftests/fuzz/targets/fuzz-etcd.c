@@ -103,6 +103,11 @@ int pbft_client_get_stats(const struct pbft_client *c, struct pbft_client_stats 
 	return 0;
 }
 
+u64 pbft_client_store_limit(struct pbft_client *c)
+{
+	return 0;
+}
+
 bool pbft_client_ignored(const struct pbft_client *c)
 {
 	return false;

@@ -58,6 +58,7 @@ void runtime_init(struct runtime *rt, const struct program *p, int argc, char **
 		.epoll = -1, .conns_max = conns_max(),
 	};
 	program_name = p->name;
+	errors_are_a_log = true;
 	pbft_disable_coredump();
 	pbft_output_begin();
 	rt->signals = open_signals();
@@ -123,6 +124,7 @@ static bool add_listener(struct runtime *rt, const char *where, u16 port, const 
 
 	*listener = listen_on(where, port, remote_refusal, err, sizeof(err));
 	if (*listener < 0) {
+		rt->may_pass = *listener == -EADDRNOTAVAIL || *listener == -EADDRINUSE;
 		report_error("%s", err);
 		return false;
 	}

@@ -33,7 +33,8 @@
 #define STREAM_UNREAD_MAX	MIB
 #define BUFFERED_MAX		(512 * MIB)	/* max. bytes that all connections may buffer */
 
-#define ETCD_VERSION		"3.5.21"
+/* The API is that of etcd 3.5. Programs demand ever later patch releases, so ours is above all. */
+#define ETCD_VERSION		"3.5.99"
 
 enum grpc_code {
 	GRPC_OK = 0,
@@ -92,6 +93,7 @@ struct gateway {
 	struct pbft_client *client;
 	struct pbft_mvcc *mvcc;
 	u32 id;
+	u64 cluster_id;
 	u64 timeout, progress_interval, retention;	/* all three in ns */
 	const char *advertise;
 	struct tls *tls;
@@ -118,6 +120,9 @@ struct gateway {
 	/* The state of outage detection and automatic compaction (monitor.c). */
 	s64 revision;			/* latest revision that the cluster has reported */
 	u64 answered_at, probed_at;
+	u64 ordered_at;			/* when /health last saw an operation ordered */
+	u64 abandoned;			/* that statistic of @client when we last looked */
+	u64 size, limit, limit_due;	/* of the store, in bytes; when to ask for the limit */
 	bool probing, no_leader, wrong_service, revoked;
 	bool full;			/* the cluster says that its store is full */
 	bool write_refused;		/* for lack of space, and the size has not changed since */

@@ -39,9 +39,25 @@ static void send_health(struct call *call, bool answers)
 	call_send_page(call, *problem ? 503 : 200, "application/json");
 }
 
+static void ordered(struct call *call, const struct pbft_mvcc_response *res)
+{
+	if (res)
+		call->conn->g->ordered_at = now_ns();
+	send_health(call, res);
+}
+
+/*
+ * Reads work while nothing can be ordered, so also order an operation without an effect: no lease
+ * has the id 0. One a second is enough, however many probes there are.
+ */
 static void status_read(struct call *call, const struct pbft_mvcc_response *res)
 {
-	send_health(call, res);
+	static const struct pbft_mvcc_request renew_none = { .type = PBFT_MVCC_RENEW };
+
+	if (res && now_ns() - call->conn->g->ordered_at >= NSEC_PER_SEC)
+		call_submit(call, &renew_none, ordered);
+	else
+		send_health(call, res);
 }
 
 /* With serializable=true, which kubeadm's liveness probe has, etcd needs no quorum. */

@@ -130,6 +130,34 @@ static void add_requests(struct buf *out, const struct gateway *g)
 	buf_printf(out, "pbft_etcd_request_duration_seconds_count %llu\n", count);
 }
 
+static void add_gauge(struct buf *out, const char *name, u64 value, const char *help)
+{
+	describe(out, "etcd_", name, "gauge", help);
+	buf_printf(out, "etcd_%s %llu\n", name, (unsigned long long)value);
+}
+
+static bool is_up(const struct gateway *g)
+{
+	return g->answered_at && !g->no_leader && !g->wrong_service && !g->revoked;
+}
+
+/* These are the metrics that etcd's standard alerts read. */
+static void add_etcd(struct buf *out, const struct gateway *g)
+{
+	add_gauge(out, "server_has_leader", is_up(g), "1 if the cluster answers.");
+	add_gauge(out, "mvcc_db_total_size_in_bytes", g->size, "The size of the store.");
+	if (g->limit)
+		add_gauge(out, "server_quota_backend_bytes", g->limit, "The limit of the store.");
+	describe(out, "grpc_", "server_handled_total", "counter", "Calls that the gateway has completed.");
+	for (const struct method *m = methods; m->service; m++)
+		for (u32 code = 0; code < GRPC_CODES; code++)
+			if (!code || g->handled[m - methods][code])
+				buf_printf(out, "grpc_server_handled_total{grpc_code=\"%s\",grpc_method=\"%s\",grpc_service=\"etcdserverpb.%s\",grpc_type=\"%s\"} %llu\n",
+					   code_names[code], m->name, m->service,
+					   m->stream ? "bidi_stream" : "unary",
+					   (unsigned long long)g->handled[m - methods][code]);
+}
+
 void metrics_page(struct call *call, const void *request)
 {
 	const struct gateway *g = call->conn->g;
@@ -137,8 +165,7 @@ void metrics_page(struct call *call, const void *request)
 	struct buf *out = &call->out.next;
 
 	pbft_client_stats(g->client, &stats);
-	add(out, "cluster_up", g->answered_at && !g->no_leader && !g->wrong_service && !g->revoked,
-	    "1 if the cluster answers.");
+	add(out, "cluster_up", is_up(g), "1 if the cluster answers.");
 	add(out, "store_full", store_is_full(g), "1 if the store lacks space for writes.");
 	add(out, "key_refused", g->revoked || (g->no_leader && pbft_client_ignored(g->client)),
 	    "1 if the replicas run, but refuse or ignore the gateway's key.");
@@ -158,6 +185,7 @@ void metrics_page(struct call *call, const void *request)
 	add(out, "bad_replies_total", stats.replies_bad,
 	    "Replies of replicas that were invalid or contradicted the others.");
 	add_requests(out, g);
+	add_etcd(out, g);
 	add_process(out, g);
 	call_send_page(call, 200, "text/plain; version=0.0.4");
 }

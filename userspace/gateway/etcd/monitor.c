@@ -8,6 +8,7 @@
 #include "lib/cli/cli.h"
 
 #define PROBE_INTERVAL	NSEC_PER_SEC
+#define LIMIT_INTERVAL	(30 * NSEC_PER_SEC)
 #define OUTAGE_TIME	(5 * NSEC_PER_SEC)
 
 const struct pbft_mvcc_request read_status = { .type = PBFT_MVCC_STATUS };
@@ -97,6 +98,7 @@ void monitor_response(struct gateway *g, int err, const struct pbft_mvcc_respons
 		g->refused_size = 0;
 	} else if (res && res->type == PBFT_MVCC_STATUS) {
 		g->full = res->full;
+		g->size = res->bytes;
 		g->refused_size = g->refused_size ?: res->bytes;
 		g->write_refused &= !g->full && res->bytes == g->refused_size;
 	}
@@ -119,7 +121,7 @@ static void compacted(void *arg, int err, struct pbft_mvcc_response *res)
 	struct gateway *g = arg;
 
 	if (err == PBFT_MVCC_DENIED && !g->compaction_denied)
-		report_error("--auto-compaction-retention has no effect, so use pbftd --retain: %s",
+		report_error("--auto-compaction-retention has no effect, so use the cluster's setting Retain, or pbftd --retain: %s",
 			     pbft_mvcc_explain(g->mvcc, err));
 	g->compaction_denied = err == PBFT_MVCC_DENIED;
 	pbft_mvcc_response_free(res);
@@ -155,6 +157,29 @@ static void report_outage(struct gateway *g)
 	fail_streams(g, ERR_NO_LEADER);
 }
 
+/* The cluster may have gone back to an older state, so forget its revisions. */
+static void notice_new_session(struct gateway *g)
+{
+	struct pbft_client_stats stats = { 0 };
+
+	pbft_client_stats(g->client, &stats);
+	if (g->abandoned == stats.abandoned)
+		return;
+	g->abandoned = stats.abandoned;
+	report_error("the cluster works, but has ignored a request, so the gateway begins a new session and ends its watches; either the path loses large datagrams (see Mtu), or the replicas went back to a copy");
+	g->revision = 0;
+	g->compacted = 0;
+	memset(g->samples, 0, sizeof(g->samples));
+}
+
+static void follow_limit(struct gateway *g, u64 now)
+{
+	if (now < g->limit_due || !g->answered_at || g->no_leader)
+		return;
+	g->limit = pbft_client_store_limit(g->client) ?: g->limit;
+	g->limit_due = now + (g->limit ? LIMIT_INTERVAL : PROBE_INTERVAL);
+}
+
 void monitor_tick(struct gateway *g, u64 now)
 {
 	const u64 last = max(g->answered_at, g->probed_at);
@@ -166,5 +191,7 @@ void monitor_tick(struct gateway *g, u64 now)
 		g->probing = !pbft_mvcc_submit(g->mvcc, &read_status, 0, probed, g);
 		g->probed_at = now;
 	}
+	notice_new_session(g);
+	follow_limit(g, now);
 	compact(g, now);
 }

@@ -9,11 +9,6 @@
 
 #include "gateway.h"
 
-/*
- * Response headers carry a constant cluster id and Raft term, because etcd's clients only compare
- * them with earlier values.
- */
-#define CLUSTER_ID	0x6b70626674ull		/* "kpbft" */
 #define HEALTH_TIMEOUT	(5 * NSEC_PER_SEC)
 #define BRIEF_TIMEOUT	(2 * NSEC_PER_SEC)
 
@@ -194,7 +189,7 @@ void call_begin_message(struct call *call, void *message, s64 revision)
 	Pb__Header header = PB__HEADER__INIT;
 	struct buf *out = &call->out.next;
 
-	header.cluster_id = CLUSTER_ID;
+	header.cluster_id = call->conn->g->cluster_id;
 	header.member_id = call->conn->g->id;
 	header.revision = revision;
 	header.raft_term = 1;

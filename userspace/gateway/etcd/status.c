@@ -20,8 +20,10 @@ static void reply_status(struct call *call, const struct pbft_mvcc_response *res
 	m.errors = &errors;
 	m.n_errors = store_is_full(call->conn->g);
 	m.version = ETCD_VERSION;
-	m.dbsize = res->bytes;
-	m.dbsizeinuse = res->bytes;
+	/* etcd's database is never empty, and etcdctl divides by its size. */
+	m.dbsize = res->bytes ?: 1;
+	m.dbsizeinuse = m.dbsize;
+	m.dbsizequota = call->conn->g->limit;
 	m.leader = call->conn->g->id;
 	m.raftindex = res->revision;
 	m.raftappliedindex = res->revision;

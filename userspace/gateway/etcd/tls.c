@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <sys/stat.h>
 #include <time.h>
 
@@ -85,6 +86,21 @@ static int verify(int good, X509_STORE_CTX *store)
 	return good;
 }
 
+/*
+ * OpenSSL takes the first authority with the issuer's name, but a renewed one keeps its name. So let
+ * the signature decide.
+ */
+static int has_issued(X509_STORE_CTX *store, X509 *cert, X509 *issuer)
+{
+	int issued;
+
+	ERR_set_mark();
+	issued = X509_check_issued(issuer, cert) == X509_V_OK &&
+		 X509_verify(cert, X509_get0_pubkey(issuer)) > 0;
+	ERR_pop_to_mark();
+	return issued;
+}
+
 /* ---- loading the files ----------------------------------------------------------- */
 
 static int select_protocol(SSL *ssl, const u8 **out, u8 *out_len, const u8 *offered,
@@ -151,6 +167,7 @@ static SSL_CTX *load(const char *cert, const char *key, const char *client_ca)
 	if (SSL_CTX_load_verify_locations(ctx, client_ca, NULL) != 1)
 		return fail(ctx, client_ca, "CA certificates in PEM format");
 	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, verify);
+	X509_STORE_set_check_issued(SSL_CTX_get_cert_store(ctx), has_issued);
 	/* Trust an intermediate authority without its root, which may have signed others too. */
 	X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx), X509_V_FLAG_PARTIAL_CHAIN);
 	SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION);
@@ -253,7 +270,7 @@ static void log_handshake(struct conn *c)
 {
 	const unsigned long err = ERR_peek_error();
 	const char *text = ERR_reason_error_string(err) ?: "unknown error";
-	const int reason = ERR_GET_REASON(err);
+	const int reason = ERR_GET_LIB(err) == ERR_LIB_SSL ? ERR_GET_REASON(err) : 0;
 
 	/* verify() has said why. A probe of the port, which sends nothing, is no news. */
 	if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED || !BIO_number_read(SSL_get_rbio(c->ssl)))
