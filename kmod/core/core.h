@@ -489,6 +489,8 @@ struct pbft_batch_req {
 };
 
 u32 pbft_batch_count(const struct pbft_batch *batch);
+/* Return the timestamp that the proposer gave to @batch, or 0 for NULL. */
+u64 pbft_batch_time(const struct pbft_batch *batch);
 void pbft_batch_req(const struct pbft_batch *batch, u32 i,
 		    struct pbft_batch_req *out);
 struct pbft_batch *pbft_batch_get(struct pbft_batch *batch);

@@ -73,10 +73,11 @@ static void read_put(void **at, const struct pbft_read *read)
 	request_put(at, &nl, read->op, read->op_len);
 }
 
-/* Encode @task. The attributes are ordered so that 64-bit values are aligned without PBFT_A_PAD. */
+/* Encode @task. There is no PBFT_A_PAD, so a 64-bit value may be aligned to four bytes only. */
 static void task_put(void **at, const struct pbft_task *task)
 {
 	struct pbft_nl_head head = pbft_genl_head_of(&task->head);
+	const u64 time = pbft_batch_time(task->batch);
 
 	switch (task->type) {
 	case PBFT_OUT_TENTATIVE:
@@ -84,6 +85,7 @@ static void task_put(void **at, const struct pbft_task *task)
 		fallthrough;
 	case PBFT_OUT_APPLY:
 		attr_put(at, PBFT_A_HEAD, &head, sizeof(head));
+		attr_put(at, PBFT_A_PROPOSED_TIME, &time, sizeof(time));
 		requests_put(at, task->batch);
 		break;
 	case PBFT_OUT_FETCH_STATE:

@@ -51,6 +51,7 @@ static struct sk_buff *bind_reply(struct genl_info *info,
 	    nla_put_u32(msg, PBFT_A_BATCH_LIMIT, pbft_batch_limit(&inst->conf.core)) ||
 	    (inst->daemon.cache && nla_put_u32(msg, PBFT_A_CACHE, PBFT_CACHE_BYTES)) ||
 	    nla_put_flag(msg, PBFT_A_COSTS) ||
+	    nla_put_u64_64bit(msg, PBFT_A_PROPOSED_TIME, 0, PBFT_A_PAD) ||
 	    nla_put_u32(msg, PBFT_A_PEER_MTU, pbft_peer_mtu(inst))) {
 		nlmsg_free(msg);
 		return NULL;

@@ -289,6 +289,11 @@ enum pbft_attr {
 
 	PBFT_A_ENCRYPT,		/* u32, configuration: 1: datagrams are encrypted */
 	PBFT_A_COSTS,		/* flag, BIND's reply: see PBFT_RESULT_COST_SHIFT */
+	/*
+	 * u64, APPLY: the time that the proposer gave to the batch; 0 for a null batch. Unlike the
+	 * agreed time it can fall. In BIND's reply it is 0, and says that APPLY will have it.
+	 */
+	PBFT_A_PROPOSED_TIME,
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1

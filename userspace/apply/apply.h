@@ -68,6 +68,9 @@ struct pbft_apply {
 	u64 last_seq;
 	u32 last_installs;
 	u32 version;		/* the cluster version that was enabled before that batch */
+	/* Set before a batch: the timestamp that its proposer gave it, or 0 for the agreed time. */
+	u64 proposed_time;
+	u64 time;		/* what the last batch with requests took for the present time */
 	/* What the service has derived from its keys. It holds while st->cache.changes is @changes. */
 	struct pbft_memo {
 		u64 changes, number[16];
@@ -75,6 +78,9 @@ struct pbft_apply {
 	struct pbft_budget budget;
 	struct pbft_holders holders;
 };
+
+/* An agreed time that leads a batch's own by more than this is the remains of wrong clocks. */
+#define PBFT_TIME_LEAD_MAX	(60 * NSEC_PER_SEC)
 
 /* Like pbft_store_open(), for a store that executes operations. pbft_store_close() closes it. */
 int pbft_apply_open(struct pbft_store **out, const struct pbft_store_opts *opts, char *err,

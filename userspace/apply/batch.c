@@ -352,7 +352,7 @@ static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head
 
 	pbft_trace_batch(st, head->seq);
 	pbft_budget_begin_batch(&st->apply->budget);
-	pbft_results_begin_batch(st, head);
+	pbft_results_begin_batch(st);
 	st->apply->batch_ticked = false;
 	for (i = 0; !err && i < count; i++)
 		err = plan_req(st, head, &reqs[i], &plan, &plan.request[i]);
@@ -395,10 +395,27 @@ static int load_version(struct pbft_store *st)
 	return a->budget.enforced || a->holders.count ? pbft_results_load(st) : 0;
 }
 
+/*
+ * Return the time for everything in a batch that expires. After all clocks have been ahead, the
+ * agreed time stands still until that date. The batch's own timestamp then takes its place, so this
+ * time can fall. It is 0 for a null batch, which has no timestamp.
+ */
+static u64 batch_time(const struct pbft_store *st, const struct pbft_log_head *head, u32 count)
+{
+	const u64 proposed = st->apply->proposed_time;
+
+	if (st->apply->version < PBFT_VERSION_PROPOSED_TIME)
+		return head->time;
+	if (!count)
+		return 0;
+	return proposed && proposed + PBFT_TIME_LEAD_MAX < head->time ? proposed : head->time;
+}
+
 int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 		     const struct pbft_store_req *reqs, u32 count,
 		     struct pbft_store_results *res)
 {
+	struct pbft_log_head timed = *head;
 	int err = pbft_tentative_confirm(st);
 
 	if (err)
@@ -409,9 +426,12 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 		return pbft_store_error(st, -EINVAL, "%s: batch %llu does not follow the last executed batch, %llu",
 					st->opts.dir, (unsigned long long)head->seq,
 					(unsigned long long)st->head.seq);
-	err = pbft_store_members_batch(st, head) ?: pbft_store_limit_load(st) ?:
-	      pbft_store_version_batch(st) ?: load_version(st) ?:
-	      execute_batch(st, head, reqs, count, res);
+	err = load_version(st);
+	timed.time = batch_time(st, head, count);
+	if (count)
+		st->apply->time = timed.time;
+	err = err ?: pbft_store_members_batch(st, &timed) ?: pbft_store_limit_load(st) ?:
+	      pbft_store_version_batch(st) ?: execute_batch(st, head, reqs, count, res);
 	if (!err)
 		st->head = *head;
 	pbft_recent_batch(st);

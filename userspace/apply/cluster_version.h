@@ -8,7 +8,8 @@
  *	1	a request may carry several operations
  *	2	state format 2 (store/format.h); only pbftd --migrate votes for it
  *	3	mvcc shares the revocation of overdue leases among their deadlines
- *	4	mvcc keeps events in sequence, and lets the lease clock sleep
+ *	4	mvcc keeps events in sequence, and lets the lease clock sleep; an agreed time that is
+ *		ahead has no effect; the cluster file has Retain and the clients' names
  *
  * A correct voter votes for version 1 only once all voters have said that they support it, and for
  * version 2 only once version 1 is active.

@@ -104,7 +104,7 @@ int pbft_execute_planned(struct pbft_execution *x, const struct pbft_planned *p,
 
 	*op = (struct pbft_op){
 		.data = req->op, .len = req->op_len, .client = req->client, .role = p->role,
-		.open_key = p->open_key, .time = x->head->time, .number = p->number,
+		.open_key = p->open_key, .time = x->st->apply->time, .number = p->number,
 	};
 	x->number = p->number;
 	if (x->single_step && pbft_reaches_service(x->st, p))

@@ -105,7 +105,7 @@ static int put_table_meta(struct pbft_store_open_table *b, const struct pbft_log
 			  u64 before)
 {
 	const union table_meta f = {
-		{ b->table.is, head->seq, head->time, b->seq == head->seq ? b->before : before }
+		{ b->table.is, head->seq, b->st->apply->time, b->seq == head->seq ? b->before : before }
 	};
 
 	return pbft_state_put_numbers(b->st, TABLE_META, 0, f.number, ARRAY_SIZE(f.number));
@@ -204,7 +204,7 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 	r->entry = PBFT_OPEN_IGNORED;
 	if (check_relay_quota(st, &a, req)) {
 		st->apply->open_requests += req->op_len >= PBFT_OPEN_HEAD;
-		err = pbft_open_admit(&b.table, inner, req->op_len, head->time, &id, &r->slot);
+		err = pbft_open_admit(&b.table, inner, req->op_len, st->apply->time, &id, &r->slot);
 		if (err < 0)
 			return pbft_store_fail(st, "verify a signature", -err);
 		r->entry = err;

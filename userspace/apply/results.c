@@ -72,12 +72,12 @@ int pbft_results_load(struct pbft_store *st)
 	return err;
 }
 
-void pbft_results_begin_batch(struct pbft_store *st, const struct pbft_log_head *head)
+void pbft_results_begin_batch(struct pbft_store *st)
 {
 	const u64 limit = st->apply->limit_replicated ? st->limit : PBFT_STORE_MAP_DEFAULT;
 	struct pbft_holders *hs = &st->apply->holders;
 
-	hs->minute = head->time / (60 * NSEC_PER_SEC);
+	hs->minute = st->apply->time / (60 * NSEC_PER_SEC);
 	hs->bytes_max = max_t(u64, limit / PBFT_RESULTS_SHARE, PBFT_RESULTS_TOTAL_MIN);
 	st->results = min(hs->bytes, st->limit / PBFT_RESULTS_SHARE);
 }
@@ -158,6 +158,12 @@ static int drop_oldest(struct pbft_store *st, struct pbft_holder *h)
 	return err;
 }
 
+/* A minute that lies ahead is from before the clocks were corrected, and so counts as old. */
+static u32 idle_minutes(const struct pbft_holders *hs, const struct pbft_holder *h)
+{
+	return max(hs->minute, h->minute) - min(hs->minute, h->minute);
+}
+
 /*
  * Within a key, the holder with the highest rank loses a result. Idle ones come first. Deferred
  * results come last, because their client is about to fetch them, whereas it needs a stored reply
@@ -165,7 +171,7 @@ static int drop_oldest(struct pbft_store *st, struct pbft_holder *h)
  */
 static u64 rank(const struct pbft_holders *hs, const struct pbft_holder *h)
 {
-	const bool idle = h->minute + 1 < hs->minute, deferred = h->session > PBFT_CLIENT_ID_MAX;
+	const bool idle = idle_minutes(hs, h) > 1, deferred = h->session > PBFT_CLIENT_ID_MAX;
 
 	return (u64)idle << 33 | (u64)!deferred << 32 | h->bytes;
 }
@@ -211,7 +217,7 @@ static int add_holder(struct pbft_store *st, u32 session, struct pbft_holder **o
 	if (h == hs->holder + PBFT_HOLDERS_MAX) {
 		h = hs->holder;
 		for_each_holder(other, hs)
-			h = other->minute < h->minute ? other : h;
+			h = idle_minutes(hs, other) > idle_minutes(hs, h) ? other : h;
 		while (!err && h->session)
 			err = drop_oldest(st, h);
 	}

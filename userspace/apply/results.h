@@ -34,7 +34,7 @@ struct pbft_holders {
 
 /* Read the table, because the state is not the one that the last batch has left. */
 int pbft_results_load(struct pbft_store *st);
-void pbft_results_begin_batch(struct pbft_store *st, const struct pbft_log_head *head);
+void pbft_results_begin_batch(struct pbft_store *st);
 int pbft_results_end_batch(struct pbft_store *st);
 
 /* Store reply @t of @session for the current request, and drop other results to make room. */

@@ -82,7 +82,7 @@ static bool has_service(struct pbft_store *st, const struct pbft_service_ops *s)
 static int print_redis_record(struct pbft_store *st, struct dump *dump, const MDB_val *name,
 			      const MDB_val *value)
 {
-	struct pbft_op op = { .st = st, .time = st->head.time };
+	struct pbft_op op = { .st = st, .time = min(st->head.time, clock_ns(CLOCK_REALTIME)) };
 	struct redis r = { .op = &op, .now = op.time / 1000000 };
 	const u8 *s = name->mv_data;
 	struct redis_str key;

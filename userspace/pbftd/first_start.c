@@ -5,6 +5,7 @@
 
 #include "first_start.h"
 #include "lib/certificate/fetch.h"
+#include "lib/config/resolve.h"
 #include "lib/health/query.h"
 #include "lib/log/log.h"
 #include "lib/util/file.h"
@@ -108,13 +109,17 @@ static void waits(struct first_start *f, u64 now, u64 voters, const char *reason
 /* One missing voter keeps all lists incomplete, so name only the voters that are the cause. */
 static void explain(struct first_start *f, u64 awaited, u64 now)
 {
-	u64 absent = awaited & ~f->ask_lists.reached, foreign = 0, disputing = 0;
+	u64 absent = awaited & ~f->ask_lists.reached, foreign = 0, disputing = 0, unresolved = 0;
 
 	for_each_replica(id, awaited) {
+		unresolved |= (u64)!!pbft_node_unresolved(&f->p->cluster->replicas[id]) << id;
 		foreign |= (u64)!f->lists.voter[id].fullest << id;
 		disputing |= (u64)!!pbft_join_lists_disputed(&f->lists, id) << id;
 	}
-	if (absent)
+	if (absent & unresolved)
+		waits(f, now, absent & unresolved, ", whose name does not resolve here",
+		      "Check DNS and /etc/hosts. A name stands for its IPv4 address; for IPv6, run pbftctl init again with names in brackets, as [NAME]:7000.");
+	else if (absent)
 		waits(f, now, absent, " to join and to answer by TCP",
 		      "Run pbftctl join on each such machine. If its daemon runs already, open its port for TCP and UDP in the firewall.");
 	else if (foreign)

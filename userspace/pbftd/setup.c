@@ -120,10 +120,10 @@ static int start_services(struct daemon *d)
  */
 static int check_version(struct daemon *d)
 {
-	const u64 recent = clock_ns(CLOCK_REALTIME) - 30 * NSEC_PER_SEC;
+	const u64 now = clock_ns(CLOCK_REALTIME), time = d->store->head.time;
 	const int rc = d->store->head.seq ? pbft_store_version_select(d->store) : 0;
 
-	if (!rc || (rc == -EINVAL && d->store->head.time < recent))
+	if (!rc || (rc == -EINVAL && max(now, time) - min(now, time) > 30 * NSEC_PER_SEC))
 		return 0;
 	return pbft_daemon_error(d, rc, d->store->err);
 }

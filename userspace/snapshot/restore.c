@@ -73,7 +73,8 @@ static int check_empty(struct restore *r)
 	if (!d)
 		return os_failed(r);
 	while (!rc && (e = readdir(d)))
-		if (strcmp(e->d_name, ".") && strcmp(e->d_name, "..") && strcmp(e->d_name, WORK_DIR))
+		if (strcmp(e->d_name, ".") && strcmp(e->d_name, "..") && strcmp(e->d_name, WORK_DIR) &&
+		    strcmp(e->d_name, "lost+found"))
 			rc = pbft_snap_fail(r->err, -EEXIST,
 					    "%.300s is not empty, and a restore overwrites nothing: move it away",
 					    r->o->dir);
@@ -273,6 +274,15 @@ static int put_members(struct pbft_store *st, const struct pbft_members *m)
 }
 
 /*
+ * No earlier release reads a cluster file with Retain. Such a cluster begins with this release's
+ * rules, so that even its first write gets a revision that no earlier restore has used.
+ */
+static bool begins_upgraded(const struct restore *r)
+{
+	return r->o->cluster->retain && r->st->summed;
+}
+
+/*
  * Record which snapshot this state was restored from (store/origin.h). The record's id is a hash of
  * everything that the state depends on: the snapshot, the new cluster id and epoch, and the new
  * membership.
@@ -282,7 +292,9 @@ static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 {
 	const struct pbft_config *cfg = &r->o->cluster->cfg;
 	const struct pbft_origin origin = {
-		.restores = info->origin.restores + 1, .snapshot = info->id,
+		.restores = (info->origin.restores + 1) |
+			    (begins_upgraded(r) && !info->enabled ? PBFT_ORIGIN_EARLY : 0),
+		.snapshot = info->id,
 		.id = pbft_restore_id(&info->id, cfg->cluster, cfg->epoch, m),
 	};
 
@@ -308,9 +320,11 @@ static int drop_offers(struct pbft_store *st)
 }
 
 /* State format 1 ends at cluster version 1, so it cannot have a state that depends on version 3. */
-static int drop_version(struct restore *r, const struct pbft_snap_info *info,
-			const struct pbft_members *m)
+static int set_version(struct restore *r, const struct pbft_snap_info *info,
+		       const struct pbft_members *m)
 {
+	if (begins_upgraded(r))
+		return store_failed(r, pbft_store_enable_version(r->st, PBFT_VERSION_MVCC_SCALE));
 	if (!info->enabled || r->st->summed)
 		return 0;
 	if (m->rules || (r->exceeds_old_mvcc && !strcmp(info->service, "mvcc")))
@@ -355,7 +369,7 @@ static int done(struct pbft_snap_consumer *c, const struct pbft_snap_info *info,
 	struct restore *r = container_of(c, struct restore, consumer);
 	struct pbft_members m = { 0 };
 	int rc = check_id(r, info) ?: check_state_epoch(r, info) ?:
-		 pbft_restored_members(&m, info, r->o, r->err) ?: drop_version(r, info, &m);
+		 pbft_restored_members(&m, info, r->o, r->err) ?: set_version(r, info, &m);
 
 	r->st->head.time = info->head.time;
 	rc = rc ?: store_failed(r, put_members(r->st, &m) ?: put_origin(r, info, &m) ?:

@@ -22,6 +22,7 @@
 #define PBFT_VERSION_RETENTION	3
 #define PBFT_VERSION_MVCC_LIMITS 3	/* long keys, large deletions, fair expiry, full stores */
 #define PBFT_VERSION_MVCC_SCALE	4	/* events in sequence, a clock that sleeps, no waiting */
+#define PBFT_VERSION_PROPOSED_TIME 4	/* see batch_time() in apply/batch.c */
 #define PBFT_CLUSTER_VERSION_MAX 4	/* the highest version that this release knows */
 
 /*

@@ -503,6 +503,24 @@ static int try_env(struct pbft_store *st)
 	return rc ? rc : mdb_env_open(st->env, st->opts.dir, flags, 0600);
 }
 
+/* LMDB 0.9 and 1.0 refuse each other's files as invalid. The first page's header has grown by 8 bytes. */
+static bool is_of_other_lmdb(const struct pbft_store *st)
+{
+	char path[PATH_MAX];
+	u32 magic = 0;
+	int fd, major;
+
+	mdb_version(&major, NULL, NULL);
+	snprintf(path, sizeof(path), "%s/data.mdb", st->opts.dir);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	if (pread(fd, &magic, sizeof(magic), major ? 16 : 24) < 0)
+		magic = 0;
+	close(fd);
+	return magic == 0xbeefc0de;
+}
+
 /*
  * Open LMDB with a mapping larger than --map-size, because the file also holds snapshots, fetched
  * pages and free pages. If address space is short, retry with half the size.
@@ -517,8 +535,12 @@ static int open_env(struct pbft_store *st)
 		mdb_env_close(st->env);
 		st->opts.space = ALIGN(st->opts.space / 2, 4096);
 	}
-	if (rc == MDB_INVALID || rc == MDB_VERSION_MISMATCH ||
-	    rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND)
+	if (rc == ENOMEM)
+		return pbft_store_error(st, -ENOMEM, "%s: cannot map %zu MB of address space for the database: raise the limit (ulimit -v, LimitAS=), or lower --map-size",
+					st->opts.dir, st->opts.space >> 20);
+	if (rc == MDB_VERSION_MISMATCH || (rc == MDB_INVALID && is_of_other_lmdb(st)))
+		return refuse(st, -EINVAL, "data.mdb is of another version of LMDB; 0.9 and 1.0 cannot read each other's files. Put the earlier library back, or, on one machine at a time, move data.mdb away so that the replica fetches the state");
+	if (rc == MDB_INVALID || rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND)
 		return refuse(st, -EINVAL, "data.mdb is damaged, or not an LMDB database");
 	return rc ? pbft_store_fail(st, "open the database", rc) : 0;
 }
@@ -537,18 +559,21 @@ static int take_lock(struct pbft_store *st)
 	st->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (st->lock_fd < 0)
 		return refuse(st, -errno, strerror(errno));
-	if (flock(st->lock_fd, LOCK_EX | LOCK_NB))
+	if (!flock(st->lock_fd, LOCK_EX | LOCK_NB))
+		return 0;
+	if (errno == EWOULDBLOCK)
 		return refuse(st, -EBUSY, "another pbftd uses this database");
-	return 0;
+	return pbft_store_error(st, -errno, "%s: cannot lock the database: %s; it needs a file system with locks, best a local one",
+				st->opts.dir, strerror(errno));
 }
 
-/* May a daemon have left the file @name in a directory that has no database? */
+/* May a daemon or mkfs have left the file @name in a directory that has no database? */
 static bool is_daemons_file(const char *name)
 {
 	static const char *const names[] = {
 		".", "..", "lock.mdb", PBFT_MEMBERS_DIR, PBFT_STORE_LOCK, PBFT_CHECKPOINTS_FILE,
 		PBFT_CONTROL_FILE, PBFT_LAST_ERROR_FILE, PBFT_ACTIVITY_FILE, PBFT_LEASE_CLOCK_FILE,
-		PBFT_RETENTION_FILE,
+		PBFT_RETENTION_FILE, "lost+found",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
@@ -561,7 +586,8 @@ static bool is_daemons_file(const char *name)
 static int probe_dir(struct pbft_store *st)
 {
 	const char *dir = st->opts.dir;
-	bool data = false, other = false;
+	char other[NAME_MAX + 1] = "";
+	bool data = false;
 	struct dirent *e;
 	struct stat sb;
 	DIR *d = opendir(dir);
@@ -578,16 +604,15 @@ static int probe_dir(struct pbft_store *st)
 			/* Treat an empty file as no database, because a power cut can leave one. */
 			data = fstatat(dirfd(d), e->d_name, &sb, 0) || sb.st_size;
 		else if (!is_daemons_file(e->d_name))
-			other = true;
+			strcpy(other, e->d_name);
 	}
 	closedir(d);
 	if (data)
 		return 1;
-	if (other || st->opts.read_only)
-		return refuse(st, -EINVAL, other ?
-			      "the directory holds other files and no database: give the database a directory of its own" :
-			      "there is no database");
-	return 0;
+	if (other[0])
+		return pbft_store_error(st, -EINVAL, "%s: the directory holds other files and no database, such as %.80s: give the database a directory of its own",
+					dir, other);
+	return st->opts.read_only ? refuse(st, -EINVAL, "there is no database") : 0;
 }
 
 static int open_parts(struct pbft_store *st)

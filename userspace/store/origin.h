@@ -13,7 +13,8 @@
 
 /* Describes the last restore from a snapshot file. All zero if the state was never restored. */
 struct pbft_origin {
-	u64 restores;		/* number of restores in this state's history */
+	/* The number of restores in this state's history, and perhaps PBFT_ORIGIN_EARLY. */
+	u64 restores;
 	struct pbft_digest snapshot;	/* id of the snapshot that was restored */
 	/*
 	 * A unique id of this restore, equal on all replicas of the restored cluster. Restoring the
@@ -23,6 +24,8 @@ struct pbft_origin {
 	struct pbft_digest id;
 };
 
+/* One of the snapshots was from before cluster version 3. */
+#define PBFT_ORIGIN_EARLY	(1ull << 63)
 #define PBFT_ORIGIN_BYTES	(8 + 2 * PBFT_DIGEST_LEN)
 
 /* Read or write the record of the last restore. Return 0, or -errno with a message in st->err. */

@@ -706,6 +706,12 @@ attribute-sets:
         doc: >-
           The upper 24 bits of a result's status may hold the microseconds that the request
           took to execute.
+      -
+        name: proposed-time
+        type: u64
+        doc: >-
+          The time that the proposer gave to the batch, or 0 for a null batch. Unlike the agreed time it can fall.
+          In the reply to bind it is 0, and says that apply will have it.
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -1051,6 +1057,7 @@ operations:
             - batch-limit
             - cache
             - costs
+            - proposed-time
     -
       name: executed
       doc: The batch at seq has been executed; one result for each request.
@@ -1110,6 +1117,7 @@ operations:
         attributes:
           - id
           - head
+          - proposed-time
           - request
           - tentative
     -

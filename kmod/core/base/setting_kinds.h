@@ -10,6 +10,7 @@ enum pbft_value_kind {
 	PBFT_VALUE_SWITCH,	/* u32: no or yes */
 	PBFT_VALUE_MODEL,	/* u32: byzantine or crash */
 	PBFT_VALUE_FORMAT,	/* u32: 1 or 2; 0 means 1 */
+	PBFT_VALUE_RETENTION,	/* u64, in ns; 0: unset; U64_MAX: forever */
 	PBFT_VALUE_MAC,		/* a string */
 };
 

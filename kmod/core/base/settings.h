@@ -67,6 +67,7 @@ HOST("Encrypt", SWITCH, encrypt, PBFT_SF_IF_SET, "encrypt",
 DAEMON("Voters", NUMBER, n_replicas, PBFT_SF_ADMIN | PBFT_SF_NO_STEP, NULL, NULL)
 DAEMON("Approvals", NUMBER, approvals, PBFT_SF_ADMIN, NULL, NULL)
 DAEMON("ReplaceAfter", TIME, replace_after, PBFT_SF_ADMIN, NULL, NULL)
+DAEMON("Retain", RETENTION, retain, PBFT_SF_ADMIN | PBFT_SF_IF_SET, NULL, NULL)
 DAEMON("Change", NUMBER, change, PBFT_SF_ADMIN | PBFT_SF_NO_STEP, NULL, NULL)
 DAEMON("Serials", NUMBER, serials, PBFT_SF_ADMIN | PBFT_SF_NO_STEP, NULL, NULL)
 

@@ -28,6 +28,11 @@ u32 pbft_batch_count(const struct pbft_batch *batch)
 	return batch ? batch->count : 0;
 }
 
+u64 pbft_batch_time(const struct pbft_batch *batch)
+{
+	return batch ? batch->time : 0;
+}
+
 void pbft_batch_req(const struct pbft_batch *batch, u32 i,
 		    struct pbft_batch_req *out)
 {

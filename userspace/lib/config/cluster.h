@@ -60,6 +60,10 @@ static inline u32 pbft_limit_id(u32 epoch, u32 voter)
 }
 
 #define PBFT_HOST_MAX	127	/* bytes of a host name */
+#define PBFT_CLIENT_NAME_MAX	100
+#define PBFT_RETAIN_FOREVER	U64_MAX
+/* A client's name is printed as a comment, so that clients of earlier releases still read the file. */
+#define PBFT_NAME_MARK	"#: "
 
 struct pbft_node {
 	u32 id;
@@ -79,6 +83,7 @@ struct pbft_node {
 	 * MACs of its requests in uncommitted batches again.
 	 */
 	u64 removed;
+	char name[PBFT_CLIENT_NAME_MAX + 1];	/* of a client; may be empty, and is not unique */
 	/*
 	 * This is the client through which a voter submits the requests of unregistered (open)
 	 * clients. It uses the voter's key, and the cluster file does not list it.
@@ -117,7 +122,7 @@ struct pbft_cluster {
 	bool limit_clients;
 
 	/*
-	 * The number of administrators. If it is 0, the membership is static and the next six
+	 * The number of administrators. If it is 0, the membership is static and the next seven
 	 * fields are 0.
 	 */
 	u32 n_admins;
@@ -130,6 +135,7 @@ struct pbft_cluster {
 	u32 change, serials;
 	/* A standby replaces a voter that has been missing for this long, in ns; 0: never. */
 	u64 replace_after;
+	u64 retain;		/* how long mvcc keeps its history, in ns; 0: each daemon's --retain */
 
 	/*
 	 * Path of the cluster file, kept so that the file can be rewritten after a membership
@@ -241,6 +247,8 @@ int pbft_cluster_add_limit_clients(struct pbft_cluster *c);
  * not list them, so do this before comparing a replica's running configuration with the file.
  */
 void pbft_cluster_hide_limit_clients(struct pbft_cluster *c);
+/* Is @name up to 100 letters, digits, '.', '_' and '-', with a letter or digit first? */
+bool pbft_is_client_name(const char *name);
 /* Compare two struct pbft_node by id, for qsort(). */
 int pbft_node_by_id(const void *a, const void *b);
 

@@ -57,6 +57,14 @@ static int check_members(struct pbft_cluster *c, char *err, size_t errlen)
 	return 0;
 }
 
+bool pbft_is_client_name(const char *name)
+{
+	static const char allowed[] = "._-abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+	const size_t len = strspn(name, allowed);
+
+	return !name[len] && len <= PBFT_CLIENT_NAME_MAX && strspn(name, allowed + 3);
+}
+
 int pbft_node_by_id(const void *a, const void *b)
 {
 	const struct pbft_node *x = a, *y = b;

@@ -35,6 +35,7 @@ enum {
 	KIND_WEIGHT = PBFT_VALUE_MAC + 1,
 	KIND_PUBLIC_KEY,
 	KIND_ENDPOINT,
+	KIND_NAME,
 };
 
 struct key {
@@ -69,6 +70,7 @@ static const struct key client_keys[] = {
 	{ "Id", PBFT_VALUE_NUMBER, NODE(id), true },
 	{ "PublicKey", KIND_PUBLIC_KEY, NODE(public_key), true },
 	{ "Removed", PBFT_VALUE_ID, NODE(removed), false },
+	{ "Name", KIND_NAME, NODE(name), false },
 };
 
 static const struct key admin_keys[] = {
@@ -169,6 +171,17 @@ static int set_value(struct parser *p, const struct key *k, void *base,
 			return fail(p, p->line, -EINVAL,
 				    "%s = %s: not a time such as 500ms (ns, us, ms, s, min)",
 				    k->name, value);
+		return 0;
+	case PBFT_VALUE_RETENTION:
+		if (!pbft_retention_from_text(field, value))
+			return fail(p, p->line, -EINVAL,
+				    "%s = %s: neither a time such as 90min, 24h or 30d, nor forever or unset",
+				    k->name, value);
+		return 0;
+	case KIND_NAME:
+		if (!pbft_is_client_name(value))
+			return fail(p, p->line, -EINVAL, "Name = %s: not the name of a client", value);
+		strcpy(field, value);
 		return 0;
 	case PBFT_VALUE_SWITCH:
 		return set_choice(p, k, field, value, (const char *const []){ "no", "yes" });
@@ -376,6 +389,11 @@ static char *next_line(char *buf, int size, void *stream)
 	while (len && (*start == ' ' || *start == '\t')) {
 		start++;
 		len--;
+	}
+	if (p->section == SEC_CLIENT &&
+	    !strncmp(start, PBFT_NAME_MARK "Name = ", strlen(PBFT_NAME_MARK "Name = "))) {
+		start += strlen(PBFT_NAME_MARK);
+		len -= strlen(PBFT_NAME_MARK);
 	}
 	if (strspn(start, BLANKS) >= len || *start == '#' || *start == ';') {
 		/* Pass a blank or comment line as empty, so that it may be of any length. */

@@ -63,6 +63,8 @@ static void print_nodes(FILE *f, const struct pbft_cluster *c)
 		if (c->clients[i].relay || pbft_cluster_member_of_client(c, c->clients[i].id))
 			continue;
 		print_node(f, "Client", &c->clients[i]);
+		if (c->clients[i].name[0])
+			fprintf(f, PBFT_NAME_MARK "Name = %s\n", c->clients[i].name);
 		if (c->clients[i].removed)
 			fprintf(f, "Removed = %" PRIu64 "\n", c->clients[i].removed);
 	}

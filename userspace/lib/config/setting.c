@@ -5,6 +5,8 @@
 #include "faults_text.h"
 #include "setting.h"
 
+#define HOUR	(3600 * 1000000000ull)
+
 #define HOST(name, kind, field, flags, json, description, attr, report) \
 	{ name, json, description, PBFT_VALUE_##kind, flags, attr, report, \
 	  offsetof(struct pbft_cluster, field), sizeof(((struct pbft_cluster *)0)->field) },
@@ -44,13 +46,35 @@ u64 pbft_setting_value(const struct pbft_setting_info *k, const struct pbft_clus
 	return k->size == sizeof(u64) ? *(const u64 *)field_of(k, c) : *(const u32 *)field_of(k, c);
 }
 
+/* Other times have no hours and days, because a change must mean the same to all releases. */
+bool pbft_retention_from_text(u64 *ns, const char *text)
+{
+	const size_t digits = strspn(text, "0123456789");
+	const u64 unit = !strcmp(text + digits, "h") ? HOUR : !strcmp(text + digits, "d") ? 24 * HOUR : 0;
+
+	*ns = 0;
+	if (!strcmp(text, "unset"))
+		return true;
+	if (unit && digits && digits <= 5)
+		*ns = strtoull(text, NULL, 10) * unit;
+	else if (strcmp(text, "forever") && !pbft_time_from_text(ns, text))
+		return false;
+	/* As with --retain and in etcd, 0 keeps everything. */
+	*ns = *ns ?: PBFT_RETAIN_FOREVER;
+	return true;
+}
+
 const char *pbft_value_text(char text[PBFT_VALUE_TEXT_LEN], enum pbft_value_kind kind, u64 value)
 {
 	if (kind == PBFT_VALUE_SWITCH)
 		return value ? "yes" : "no";
 	if (kind == PBFT_VALUE_MODEL)
 		return pbft_fault_models[!!value];
-	if (kind == PBFT_VALUE_TIME)
+	if (kind == PBFT_VALUE_RETENTION && (!value || value == PBFT_RETAIN_FOREVER))
+		return value ? "forever" : "unset";
+	if (kind == PBFT_VALUE_RETENTION && !(value % HOUR) && value < 100000 * HOUR)
+		sprintf(text, "%" PRIu64 "h", (u64)(value / HOUR));
+	else if (kind == PBFT_VALUE_TIME || kind == PBFT_VALUE_RETENTION)
 		pbft_time_to_text(text, value);
 	else
 		sprintf(text, kind == PBFT_VALUE_ID ? "0x%016" PRIx64 : "%" PRIu64, value);

@@ -34,6 +34,7 @@ u64 pbft_setting_value(const struct pbft_setting_info *k, const struct pbft_clus
  * Format @value, or the value of @k in @c, as the cluster file has it. Use the returned string:
  * @text is only a buffer, and is not written for every kind.
  */
+bool pbft_retention_from_text(u64 *ns, const char *text);
 const char *pbft_value_text(char text[PBFT_VALUE_TEXT_LEN], enum pbft_value_kind kind, u64 value);
 const char *pbft_setting_text(char text[PBFT_VALUE_TEXT_LEN], const struct pbft_setting_info *k,
 			      const struct pbft_cluster *c);

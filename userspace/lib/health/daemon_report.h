@@ -40,8 +40,9 @@
 #define PBFT_DF_FORMAT_2	(1u << 17)
 /* The cluster version keeps machines of release 0.1.0 from becoming voters. */
 #define PBFT_DF_VERSION_3	(1u << 18)
-/* The service keeps a history, and the daemon was started without --retain. */
+/* The service keeps a history, and neither Retain nor --retain is given. */
 #define PBFT_DF_NO_RETAIN	(1u << 19)
+#define PBFT_DF_EMPTY_ROLE	(1u << 20)	/* a client has a role that allows nothing */
 /* The top byte is 0, or one more than the percentage of a state that the daemon has fetched. */
 #define PBFT_DF_FETCHED_SHIFT	24
 
@@ -91,6 +92,13 @@ struct pbft_daemon_report {
 	struct pbft_reported_line log;		/* the daemon's last warning, or a recent error */
 } __packed;
 
+/* What follows a voter's report. It is all zero for a daemon that knows no cluster version above 3. */
+struct pbft_daemon_extra {
+	__le32 version, version_max;	/* the enabled cluster version, and the highest known */
+	/* The setting Retain, and the option --retain in the same encoding. */
+	__le64 retain, retain_option;
+} __packed;
+
 #define PBFT_RELEASE_LEN	16
 #define PBFT_RELEASE_UNNAMED	"0.1.0"
 
@@ -113,6 +121,7 @@ struct pbft_daemon_health {
 	} of[PBFT_N_MAX];
 	/* The releases of the standbys. A daemon of release 0.1.0 does not send this. */
 	char release[PBFT_N_MAX][PBFT_RELEASE_LEN];
+	struct pbft_daemon_extra extra[PBFT_N_MAX];
 };
 
 /*

@@ -68,6 +68,9 @@ int pbft_change_verify(const struct pbft_change *ch, const struct pbft_cluster *
 /* ---- steps.c: applying a change ------------------------------------------------------ */
 
 const struct pbft_step_kind *pbft_step_kind(const char *name);
+#define PBFT_VERSION_NAMES	4	/* the first cluster version with clients' names and Retain */
+/* Return the cluster version that the steps of @ch need. */
+u32 pbft_change_version(const struct pbft_change *ch);
 /*
  * Apply @ch to @c at batch @seq. *@now is the configuration that takes effect at once. *@next is
  * that of the next epoch, or NULL if the change needs no new epoch.

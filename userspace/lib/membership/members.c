@@ -228,6 +228,15 @@ static void drop_removed(struct pbft_cluster *c, u64 seq)
 	c->n_clients = kept;
 }
 
+/* The time falls when clocks that were ahead are corrected. Count from now what lies beyond it. */
+static void pull_back(struct pbft_members *m, u64 *at, u32 count, u64 time)
+{
+	for (; count--; at++) {
+		m->changed |= *at > time;
+		*at = min(*at, time);
+	}
+}
+
 int pbft_members_batch(struct pbft_members *m, const struct pbft_log_head *head)
 {
 	if (!m->now)
@@ -240,6 +249,15 @@ int pbft_members_batch(struct pbft_members *m, const struct pbft_log_head *head)
 		drop_removed(m->now, head->seq);
 		m->changed = true;
 	}
+	if (!head->time)
+		return 0;
+	pull_back(m, &m->is.replaced_at, 1, head->time);
+	pull_back(m, m->is.missed_at, m->now->n_replicas, head->time);
+	if (m->next) {
+		pull_back(m, &m->is.next.since, 1, head->time);
+		pull_back(m, &m->is.next.enough_at, 1, head->time);
+		pull_back(m, m->is.next.ready_at, pbft_cluster_members(m->now), head->time);
+	}
 	return advance(m, head);
 }
 
@@ -251,6 +269,8 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 		drops |= ch->steps[i].kind == pbft_step_kind("drop");
 	if (m->version < PBFT_VERSION_ROLES && pbft_change_edits_rules(ch))
 		return pbft_refusal(why, "roles need cluster version 3, which begins once every voter is up, runs this release and has state format 2 (pbftd --migrate): see the voters' logs");
+	if (m->version < pbft_change_version(ch))
+		return pbft_refusal(why, "names and Retain need cluster version 4, which begins once every voter is up, runs this release and has state format 2: see pbftctl doctor");
 	if (ch->n_signed < m->now->approvals)
 		return pbft_refusal(why, "the change has %u of the %u signatures that it needs", ch->n_signed,
 				    m->now->approvals);

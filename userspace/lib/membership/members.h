@@ -133,7 +133,8 @@ struct pbft_members_show {
 
 /*
  * Call before each batch. If it is time to do so, this starts the next epoch, drops revoked
- * clients, and lets the pending membership change expire or makes it final.
+ * clients, and lets the pending membership change expire or makes it final. The time of @head may
+ * fall, and is 0 if the batch has none.
  */
 int pbft_members_batch(struct pbft_members *m, const struct pbft_log_head *head);
 int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,

@@ -212,6 +212,18 @@ static int step_rotate(struct draft *d, const char *const *arg)
 	return 0;
 }
 
+static int step_name(struct draft *d, const char *const *arg)
+{
+	struct pbft_node *node;
+
+	if (served_client(d, arg[0], &node))
+		return -EINVAL;
+	if (!pbft_is_client_name(arg[1]))
+		return pbft_refusal(d->why, "%.50s is not the name of a client", arg[1]);
+	strcpy(node->name, arg[1]);
+	return 0;
+}
+
 static int step_standby(struct draft *d, const char *const *arg)
 {
 	struct pbft_node node = { .id = pbft_cluster_members(d->c), .serial = d->c->serials + 1 };
@@ -406,9 +418,10 @@ static const struct rule {
 	bool new_epoch;
 } rules[] = {
 	{ { "client", 2, "ID PUBLICKEY", "client $1 is registered with the key $2" }, step_client, false },
-	{ { "revoke", 1, "ID", "client $1 is revoked" }, step_revoke, false },
-	{ { "rotate", 2, "ID PUBLICKEY", "client $1 has the key $2 instead of its present one" },
+	{ { "revoke", 1, "CLIENT", "client $1 is revoked" }, step_revoke, false },
+	{ { "rotate", 2, "CLIENT PUBLICKEY", "client $1 has the key $2 instead of its present one" },
 	  step_rotate, false },
+	{ { "name", 2, "CLIENT NAME", "client $1 has the name $2" }, step_name, false },
 	{ { "allow", 3, "ROLE read|write PREFIX", "the role $1 may $2 the keys with the prefix $3" },
 	  step_allow, false },
 	{ { "disallow", 2, "ROLE PREFIX", "the role $1 loses its rule for the prefix $2" },
@@ -441,6 +454,15 @@ const struct pbft_step_kind *pbft_step_kind(const char *name)
 static const struct rule *rule_of(const struct pbft_step *step)
 {
 	return (const struct rule *)step->kind;
+}
+
+u32 pbft_change_version(const struct pbft_change *ch)
+{
+	for (const struct pbft_step *s = ch->steps; s < ch->steps + ch->n_steps; s++)
+		if (rule_of(s)->take == step_name ||
+		    (rule_of(s)->take == step_set && is_setting(s->arg[0], "Retain")))
+			return PBFT_VERSION_NAMES;
+	return pbft_change_edits_rules(ch) ? PBFT_VERSION_ROLES : 0;
 }
 
 static bool needs_epoch(const struct pbft_step *step)

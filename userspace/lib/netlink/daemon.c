@@ -38,6 +38,7 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 	ba->out->batch_limit = 0;
 	ba->out->cache = 0;
 	ba->nl->cost_max = 0;
+	ba->out->has_proposed_time = false;
 	nl_for_each(a, nlh, rem) {
 		if (nla_type(a) == PBFT_A_ID)
 			ba->id = pbft_nl_u32(a, &ba->out->id);
@@ -49,6 +50,8 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 			pbft_nl_u32(a, &ba->out->cache);
 		else if (nla_type(a) == PBFT_A_COSTS)
 			ba->nl->cost_max = U32_MAX >> PBFT_RESULT_COST_SHIFT;
+		else if (nla_type(a) == PBFT_A_PROPOSED_TIME)
+			ba->out->has_proposed_time = true;
 	}
 	return 0;
 }
@@ -229,6 +232,7 @@ struct daemon_attrs {
 	u64 have;
 	u32 id, peer;
 	u64 seq, peers;
+	u64 proposed_time;	/* it precedes the requests */
 	struct pbft_nl_head head;
 	u8 digest[PBFT_DIGEST_LEN];
 	const void *data;
@@ -250,6 +254,7 @@ static bool get_request(struct daemon_attrs *d, const struct nlattr *a)
 	op->flags = head.flags;
 	op->session = head.session;
 	op->t = head.t;
+	op->proposed_time = d->proposed_time;
 	op->op = (const char *)nla_data(a) + sizeof(head);
 	op->op_len = nla_len(a) - sizeof(head);
 	return true;
@@ -268,6 +273,8 @@ static bool get_attr(struct daemon_attrs *d, const struct nlattr *a)
 		return pbft_nl_bytes(a, d->digest, sizeof(d->digest));
 	case PBFT_A_PEERS:
 		return pbft_nl_u64(a, &d->peers);
+	case PBFT_A_PROPOSED_TIME:
+		return pbft_nl_u64(a, &d->proposed_time);
 	case PBFT_A_PEER_ID:
 		return pbft_nl_u32(a, &d->peer);
 	case PBFT_A_DATA:
@@ -288,6 +295,7 @@ static bool get_attrs(struct daemon_attrs *d, const struct nlmsghdr *nlh)
 
 	d->have = 0;
 	d->n_ops = 0;
+	d->proposed_time = 0;
 	nl_for_each(a, nlh, rem) {
 		if (!get_attr(d, a))
 			return false;

@@ -181,6 +181,7 @@ struct pbft_nl_bound {
 	 * space.
 	 */
 	u32 batch_limit;
+	bool has_proposed_time;		/* batches will have PBFT_A_PROPOSED_TIME */
 	/*
 	 * Size of the module's cache of read results, in bytes. If it is 0, the daemon must not
 	 * send invalidation tags, the hashes of the keys that a write has changed.
@@ -282,6 +283,7 @@ struct pbft_nl_op {			/* one request of a batch */
 	u32 flags;			/* PBFT_RF_* */
 	u64 session;
 	u64 t;
+	u64 proposed_time;		/* of the batch; 0 if the module does not say */
 	const void *op;
 	u32 op_len;
 };

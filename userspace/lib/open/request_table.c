@@ -15,9 +15,10 @@ const struct pbft_open_rule pbft_open_rule = {
 
 /* ---- proof of work --------------------------------------------------------------------- */
 
+/* The time falls when clocks that were ahead are corrected. That ends a step too. */
 static u64 steps_until(const struct pbft_open_table *b, u64 time)
 {
-	return time > b->is.step_at ? (time - b->is.step_at) / b->rule->step : 0;
+	return (max(time, b->is.step_at) - min(time, b->is.step_at)) / b->rule->step;
 }
 
 /*

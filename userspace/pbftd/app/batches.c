@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Executes batches, commits them in groups and returns their results to the backend. */
+#include "store/format.h"
 #include "app_internal.h"
 #include "apply/recent.h"
 #include "core/base/epoch.h"
@@ -208,6 +209,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	a = next_answer(app, head->seq);
 	if (!a)
 		return;
+	app->st->apply->proposed_time = app->backend->proposed_time;
 	app->st->opts.uses_limit_ids = app->backend->uses_limit_ids;
 	app->st->opts.uses_subclient_ids = app->backend->uses_subclient_ids;
 	check_store(app, pbft_offers_enable(app->st, app->backend->takes_entries));
@@ -217,6 +219,8 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 		return;
 	a->safe_seq = pbft_announce_safe_seq(&app->announce);
 	check_store(app, execute(app, head, reqs, count, tentative));
+	if (app->backend->old_module && app->st->apply->version >= PBFT_VERSION_PROPOSED_TIME)
+		fail(app, "the loaded module is too old for the cluster's version: load that of this release");
 	if (!failed(app))
 		pbft_attest_answer(app->st, reqs, count, &app->open->results);
 	a->safe_seq = pbft_store_max_logged_seq(app->st, a->safe_seq);

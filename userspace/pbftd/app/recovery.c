@@ -221,12 +221,15 @@ void pbft_recovery_moved(struct pbft_recovery *r)
  * batch's timestamp. That timestamp does not advance in an idle cluster, because null batches carry
  * none. So use the local clock @wall once the timestamp has been unchanged for a quarter of a turn
  * (a slot, see recovery_schedule.h), unless @wall is behind it. All replicas saw the same last
- * batch, so they switch to their clocks at about the same moment.
+ * batch, so they switch to their clocks at about the same moment. They also use their clocks while
+ * the timestamp is far ahead, because it then stands still.
  */
 static u64 schedule_time(struct pbft_recovery *r, u64 now, u64 wall)
 {
 	const u64 time = r->st->head.time;
 
+	if (time > wall + PBFT_TIME_LEAD_MAX)
+		return wall;
 	if (time != r->time || !r->time_at) {
 		r->time = time;
 		r->time_at = now;

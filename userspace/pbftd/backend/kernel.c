@@ -95,6 +95,7 @@ static void on_apply(void *arg, u32 id, const struct pbft_nl_head *nl_head,
 		k->reqs[i].op_len = ops[i].op_len;
 	}
 	head_from_nl(&head, nl_head);
+	k->b.proposed_time = count ? ops->proposed_time : 0;
 	pbft_app_apply(k->b.app, &head, k->reqs, count, tentative);
 }
 
@@ -339,6 +340,7 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	memcpy(nl_head.chain, head->chain.b, sizeof(nl_head.chain));
 	rc = b->link.no_ring ? bind_with(k, &nl_head, 0) : bind_best(k, &nl_head);
 	b->batch_limit = k->bound.batch_limit;
+	b->old_module = !k->bound.has_proposed_time;
 	b->caches = k->bound.cache && !b->link.no_cache;
 	b->takes_entries = b->caches && k->bound.entries;
 	b->hints = (struct pbft_cache_hints){ 0 };

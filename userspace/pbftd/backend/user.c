@@ -28,6 +28,7 @@ static void on_apply(void *arg, const struct pbft_log_head *head,
 		u->reqs[i].op = req.op;
 		u->reqs[i].op_len = req.op_len;
 	}
+	u->b.proposed_time = pbft_batch_time(batch);
 	pbft_app_apply(u->b.app, head, u->reqs, count, tentative);
 }
 

@@ -171,6 +171,8 @@ struct pbft_backend {
 	 * that contains several.
 	 */
 	bool takes_entries;
+	u64 proposed_time;	/* the timestamp of the batch that is being applied */
+	bool old_module;	/* it lacks the proposed times, which cluster version 4 needs */
 	/*
 	 * Tells the kernel's read cache what to store and what to invalidate. Set this before
 	 * sending each result.

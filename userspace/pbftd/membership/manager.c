@@ -283,7 +283,7 @@ static int run(struct pbft_task *t, u64 now)
 		return without_config(s);
 	pbft_key_file_check(&s->config, now);
 	if (s->backend && s->members.next)
-		pbft_readiness_batch(&s->member_client.readiness, &s->st->head);
+		pbft_readiness_batch(&s->member_client.readiness, s->st->head.seq, s->st->apply->time);
 	if (!s->st || (now < t->due && !state_changed(s) && !root_to_sign(s)))
 		return 0;
 	return pbft_daemon_error(t->d, manage(s, now), s->config.err);

@@ -53,13 +53,12 @@ void pbft_readiness_round_trip(struct pbft_readiness *r, u64 ns)
 	r->round_trip = min(r->round_trip ?: U64_MAX, ns + 1);
 }
 
-void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *head)
+void pbft_readiness_batch(struct pbft_readiness *r, u64 seq, u64 time)
 {
-	if (r->seq == head->seq)
+	if (r->seq == seq)
 		return;
-	r->seq = head->seq;
-	r->clock_offset = min(r->clock_offset ?: U64_MAX,
-			      distance(head->time, clock_ns(CLOCK_REALTIME)) + 1);
+	r->seq = seq;
+	r->clock_offset = min(r->clock_offset ?: U64_MAX, distance(time, clock_ns(CLOCK_REALTIME)) + 1);
 }
 
 /*

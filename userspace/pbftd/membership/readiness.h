@@ -53,7 +53,7 @@ void pbft_readiness_round_trip(struct pbft_readiness *r, u64 ns);
  * Compare our clock with the timestamp of the batch at @head. While a membership change is pending,
  * call this soon after a batch has executed.
  */
-void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *head);
+void pbft_readiness_batch(struct pbft_readiness *r, u64 seq, u64 time);
 /* Does @next shorten a timeout or ClockSkew, so that we must measure an operation's latency? */
 bool pbft_readiness_needs_probe(const struct pbft_cluster *now, const struct pbft_cluster *next);
 /*

@@ -40,6 +40,7 @@ enum kind { ASK, ASK_AND_MEASURE, ANSWER, PROBE };
 struct message {
 	struct pbft_xfer_hdr hdr;
 	struct pbft_daemon_report report;
+	struct pbft_daemon_extra extra;
 } __packed __aligned(8);
 
 _Static_assert(sizeof(struct pbft_peer_data) + sizeof(struct message) + PBFT_MAC_LEN <=
@@ -285,6 +286,7 @@ static void answer(struct pbft_reporter *r, u32 peer, u64 now)
 		return;
 	r->answered_at[peer] = now;
 	own_report(r, &m.report, now);
+	m.extra = pbft_self_check_extra(r->check);
 	pbft_peers_send(r->backend, BIT_ULL(peer), &m, sizeof(m));
 }
 
@@ -304,8 +306,12 @@ static void receive(struct pbft_task *t, u32 peer, const struct pbft_xfer_hdr *h
 		t->due = now;
 	} else if (h->level == PROBE) {
 		count_probe(&r->from[peer], le32_to_cpu(h->index));
-	} else if (h->level == ANSWER && len >= sizeof(struct message)) {
-		memcpy(&r->reports.of[peer].report, h->data, sizeof(struct pbft_daemon_report));
+	} else if (h->level == ANSWER && len >= offsetof(struct message, extra)) {
+		struct message m = { 0 };
+
+		memcpy(&m, h, min_t(size_t, len, sizeof(m)));
+		r->reports.of[peer].report = m.report;
+		r->reports.extra[peer] = m.extra;
 		r->received_at[peer] = now;
 	}
 }
@@ -380,6 +386,7 @@ static void send_reports(struct pbft_reporter *r, int fd, u64 now)
 	const u32 self = r->backend->self;
 
 	own_report(r, &s->of[self].report, now);
+	s->extra[self] = pbft_self_check_extra(r->check);
 	r->received_at[self] = now;
 	s->size = offsetof(struct pbft_daemon_health, release);
 	s->voters = r->backend->voters.n;

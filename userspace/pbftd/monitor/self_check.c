@@ -295,6 +295,31 @@ static u32 replica_flags(const struct pbft_backend *b)
 	       (b->short_buffers ? PBFT_DF_SHORT_BUFFERS : 0);
 }
 
+static bool has_empty_role(const struct pbft_rules *rules)
+{
+	for (u32 i = 0; rules && i < rules->n_assigned; i++)
+		if (!rules->assigned[i].role->readable.count)
+			return true;
+	return false;
+}
+
+struct pbft_daemon_extra pbft_self_check_extra(const struct pbft_self_check *c)
+{
+	const struct pbft_backend *b = c->manager->backend;
+	const struct pbft_cluster *file = c->manager->config.cluster;
+	u32 version = 0;
+
+	if (c->store)
+		pbft_store_enabled_version(c->store, NULL, &version);
+	return (struct pbft_daemon_extra){
+		.version = cpu_to_le32(version),
+		.version_max = cpu_to_le32(b && b->old_module ? PBFT_VERSION_PROPOSED_TIME - 1 :
+								PBFT_CLUSTER_VERSION_MAX),
+		.retain = cpu_to_le64(file ? file->retain : 0),
+		.retain_option = cpu_to_le64(c->o->retain_given ? c->o->retain ?: PBFT_RETAIN_FOREVER : 0),
+	};
+}
+
 void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u64 since, u64 now)
 {
 	const struct pbft_backend *b = c->manager->backend;
@@ -320,8 +345,11 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 		r->flags |= cpu_to_le32(file->state_format == 2 ? PBFT_DF_FORMAT_2 : PBFT_DF_FORMAT_1);
 	if (c->store && !pbft_store_cluster_version(c->store, &version) && version.active >= 3)
 		r->flags |= cpu_to_le32(PBFT_DF_VERSION_3);
-	if (c->store && pbft_service_of(c->store)->retain && !c->o->retain_given)
+	if (c->store && pbft_service_of(c->store)->retain && !c->o->retain_given &&
+	    !(file && file->retain))
 		r->flags |= cpu_to_le32(PBFT_DF_NO_RETAIN);
+	if (has_empty_role(c->manager->members.rules))
+		r->flags |= cpu_to_le32(PBFT_DF_EMPTY_ROLE);
 	if (b && b->app && pbft_app_progress(b->app, &p))
 		r->flags |= cpu_to_le32((1 + p.done * 100 / (p.total + 1)) << PBFT_DF_FETCHED_SHIFT);
 	if (c->store)

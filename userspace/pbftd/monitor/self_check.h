@@ -39,4 +39,6 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
  */
 void pbft_self_check_exit(const struct pbft_self_check *c, const char *error);
 
+struct pbft_daemon_extra pbft_self_check_extra(const struct pbft_self_check *c);
+
 #endif /* PBFT_PBFTD_MONITOR_SELF_CHECK_H */

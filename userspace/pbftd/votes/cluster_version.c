@@ -87,6 +87,11 @@ static int propose_highest(struct pbft_proposal *p, const struct pbft_cluster_ve
 	l->enabled = enabled;
 	if (enabled >= PBFT_CLUSTER_VERSION_MAX)
 		return 0;
+	if (b->old_module) {
+		log_waiting(p, "the next cluster version", BIT_ULL(b->self),
+			    "load the module of this release", now);
+		return 0;
+	}
 	next = max_t(u32, enabled + 1, PBFT_VERSION_UNANIMOUS);
 	p->value = PBFT_CLUSTER_VERSION_MAX;
 	for (u32 id = 0; id < b->voters.n; id++) {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Implements --retain: samples the service's revision, and votes to compact the history to the
+ * Implements Retain and --retain: samples the service's revision, and votes to compact the history to the
  * sample of that age. The service counts the votes.
  *
- * A sample ages only while this daemon runs, so neither a wrong wall clock nor an outage shortens
- * the history. A file carries the samples across restarts and epochs. It is never flushed and its
+ * A sample ages only while this daemon executes batches, so neither a wrong wall clock nor an outage
+ * shortens the history. A file carries the samples across restarts and epochs. It is never flushed and its
  * errors are ignored, because without it the history is only kept for longer.
  */
 #include <fcntl.h>
@@ -24,6 +24,7 @@
 #define RETAIN_IF_FULL	(60 * NSEC_PER_SEC)
 #define WARN_INTERVAL	(3600 * NSEC_PER_SEC)
 #define VOTE_TIMEOUTS	20	/* the timeout of a vote, in multiples of the setting Timeout */
+#define PAUSE_TIMEOUTS	5	/* a longer pause between batches counts as only so many Timeouts */
 #define STEPS		32	/* the most samples that are taken within the retention time */
 #define SAMPLES		(STEPS + 2)
 
@@ -40,10 +41,11 @@ struct samples {
 };
 
 struct retention {
-	u64 time;		/* the value of --retain; 0: this daemon does not vote */
+	u64 time;		/* how long the history is kept; 0: this daemon does not vote */
 	struct samples samples;
 	int fd;
 	u64 sampled_at, warn_at;
+	u64 aged_at, aged_seq;	/* when the samples were last aged, and after which batch */
 	bool due;
 };
 
@@ -85,13 +87,17 @@ static void begin(struct pbft_proposal *p)
 	struct retention *r = p->state;
 	char path[PATH_MAX];
 
-	r->time = pbft_service_of(p->st)->retain ? p->task->d->o->retain : 0;
-	if (!r->time)
+	r->fd = -1;
+	if (!pbft_service_of(p->st)->retain)
 		return;
 	p->timeout = VOTE_TIMEOUTS * p->backend->timeout;
 	r->sampled_at = p->began;
+	r->aged_at = p->began;
+	r->aged_seq = p->st->head.seq;
 	snprintf(path, sizeof(path), "%s/" PBFT_RETENTION_FILE, p->st->opts.dir);
 	r->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (p->task->d->o->retain_given && p->st->members.now && p->st->members.now->retain)
+		pbft_log(LOG_NOTICE, "--retain has no effect, because the cluster has the setting Retain");
 	if (!load(&r->samples, r->fd) || r->samples.cluster != p->st->opts.cluster)
 		r->samples = (struct samples){ .cluster = p->st->opts.cluster };
 }
@@ -120,10 +126,32 @@ static u64 advance(struct sample s[SAMPLES], u64 elapsed, u64 revision, u64 time
 	return found;
 }
 
+/* Return the time for which the cluster has served since the last call. An idle one has heartbeats. */
+static u64 time_served(const struct pbft_proposal *p, u64 now)
+{
+	struct retention *r = p->state;
+	const u64 elapsed = min(now - r->aged_at, 2 * PERIOD + PAUSE_TIMEOUTS * p->backend->timeout);
+
+	if (r->aged_seq == p->st->head.seq)
+		return 0;
+	r->aged_seq = p->st->head.seq;
+	r->aged_at = now;
+	return elapsed;
+}
+
+/* The cluster's setting overrides the option. */
+static u64 time_to_keep(const struct pbft_proposal *p)
+{
+	const struct pbft_cluster *c = p->st->members.now ?: p->st->opts.file;
+	const u64 time = c && c->retain ? c->retain : p->task->d->o->retain;
+
+	return time == PBFT_RETAIN_FOREVER || !pbft_service_of(p->st)->retain ? 0 : time;
+}
+
 static void choose(struct pbft_proposal *p, const struct pbft_history *h, u64 now)
 {
 	struct retention *r = p->state;
-	const u64 elapsed = now - r->sampled_at, settled = max(h->oldest, h->voted);
+	const u64 elapsed = time_served(p, now), settled = max(h->oldest, h->voted);
 	const u64 normal = advance(r->samples.normal, elapsed, h->newest, r->time);
 	const u64 if_full = advance(r->samples.if_full, elapsed, h->newest, RETAIN_IF_FULL);
 
@@ -132,7 +160,7 @@ static void choose(struct pbft_proposal *p, const struct pbft_history *h, u64 no
 	p->value = h->nearly_full || p->backend->store_full ? max(normal, if_full) : normal;
 	r->due = p->value > settled;
 	if (r->due && p->value > normal && now >= r->warn_at) {
-		pbft_log(LOG_WARNING, "the store is nearly full, so this daemon votes to keep only a minute of history; to keep as much as --retain says, delete keys or raise --map-size");
+		pbft_log(LOG_WARNING, "the store is nearly full, so this daemon votes to keep only a minute of history; to keep as much as Retain or --retain says, delete keys or raise --map-size");
 		r->warn_at = now + WARN_INTERVAL;
 	}
 }
@@ -144,6 +172,8 @@ static int propose(struct pbft_proposal *p, u64 now)
 	u32 version;
 	int err;
 
+	r->time = time_to_keep(p);
+	r->due &= !!r->time;
 	if (r->time && now >= r->sampled_at + PERIOD) {
 		err = p->st->service->history(p->st, p->backend->epoch, p->backend->self, &h) ?:
 		      pbft_store_enabled_version(p->st, NULL, &version);
@@ -167,7 +197,7 @@ static void end(struct pbft_proposal *p)
 {
 	struct retention *r = p->state;
 
-	if (r->time && r->fd >= 0)
+	if (r->fd >= 0)
 		close(r->fd);
 }
 

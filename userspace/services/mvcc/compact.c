@@ -81,7 +81,10 @@ int mvcc_compact_full_store(struct mvcc *m)
 	if (!m->v3 || m->meta.compacted != m->revision || !mvcc_is_full(m))
 		return 0;
 	err = mvcc_event(m, (struct mvcc_pos){ m->revision, 0 }, &e);
-	if (err || !e.key.len)
+	/* The end of a large lease may begin with such an event too, but has further ones. */
+	if (!err && !e.key.len)
+		err = mvcc_event(m, (struct mvcc_pos){ m->revision, 1 }, &e);
+	if (err)
 		return err == -ENOENT ? 0 : err;
 	err = mvcc_head(m, no_key, &old) ?: mvcc_append(m, no_key, &old, NULL, 0);
 	mvcc_commit(m);

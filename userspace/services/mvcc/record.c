@@ -160,12 +160,24 @@ int mvcc_init(struct mvcc *m, struct pbft_op *op)
 }
 
 /*
- * Return the current time as a revision. Lua keeps 14 digits, and units of 10 us since 2025 stay
- * within those until 2056.
+ * Return the first revision after a restore. It must exceed those of all clusters that share an
+ * ancestor with the snapshot, so it is the time, which passes faster than revisions do.
+ *
+ * Lua keeps 14 digits, and units of 10 us since 2025 stay within those until 2056. A restore before
+ * cluster version 3 took microseconds since 1970, and its relatives must stay on that scale.
  */
-static u64 revision_of_time(const struct mvcc *m)
+static u64 revision_after_restore(const struct mvcc *m)
 {
-	return m->v3 ? (max_t(u64, m->op->time, YEAR_2025) - YEAR_2025) / 10000 : m->op->time / 1000;
+	const u64 brief = (max_t(u64, m->op->time, YEAR_2025) - YEAR_2025) / 10000;
+	const u64 micros = m->op->time / 1000;
+	/* The earlier rule got ahead of the time by 2^32 with each restore. */
+	const u64 lead = 1ull << 40;
+
+	if (!m->v4)
+		return max(m->revision + (1ull << 32), m->v3 ? brief : micros);
+	if (m->revision < brief + lead && !(m->restored & PBFT_ORIGIN_EARLY))
+		return brief + lead;
+	return m->revision < micros + lead ? micros + lead : m->revision + brief + lead;
 }
 
 /* An open write transaction may change the records without the cache, and so without notice. */
@@ -227,13 +239,8 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 	if (err)
 		return err;
 	m->next.rev = m->revision + 1;
-	/*
-	 * After a restore from a snapshot, jump past every revision that the original cluster can
-	 * have reached. Jump at least to the current time, to also get past any earlier cluster
-	 * that was restored from the same snapshot.
-	 */
 	if (m->restored != m->meta.restored)
-		m->next.rev = max(m->revision + (1ull << 32), revision_of_time(m));
+		m->next.rev = revision_after_restore(m);
 	m->allowance = MVCC_SMALL_WORK + PBFT_WORK_PER_BYTE * op->len;
 	mvcc_begin_request(m);
 	if (m->small)
