@@ -70,6 +70,26 @@ join_all()
 	app put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
 }
 
+# has_version N: succeed if the cluster has this cluster version
+has_version()
+{
+	ctl members -c app/cluster.conf -k app/client.key --timeout 120 && grep -q "cluster version $1" out
+}
+
+# restore FILE [OPTION...]: end the machines 0 to 3, and make them a new cluster from this snapshot,
+# with these options of init. The directory cluster, and the application's file, are then its own.
+restore()
+{
+	snapshot=$1
+	shift
+	for n in 0 1 2 3; do gone "$(cat "pid.$n")" || stop $n; done
+	rm -rf m? cluster
+	ctl init "$(machine 0)" "$(machine 1)" "$(machine 2)" "$(machine 3)" --set Window=16 \
+		--set CheckpointInterval=8 --from "$snapshot" "$@" || bail "init failed: $(cat err)"
+	cp cluster/cluster.conf app
+	for n in 0 1 2 3; do join_machine $n --restore "$snapshot" 2>err || bail "$(cat err)"; done
+}
+
 # agree STEP...: let the administrator write, sign and submit a change
 agree()
 {

@@ -1,8 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0
-/* For LD_PRELOAD: the time of day is ahead by CLOCK_AHEAD seconds. */
+/*
+ * For LD_PRELOAD: the time of day is ahead by CLOCK_AHEAD seconds. If that variable is a path, the
+ * number is in that file, which may be overwritten in place while the program runs.
+ */
 #include <dlfcn.h>
+#include <fcntl.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <time.h>
+#include <unistd.h>
+
+static const char *ahead = "0";
+
+__attribute__((constructor)) static void begin(void)
+{
+	int fd;
+
+	ahead = getenv("CLOCK_AHEAD") ?: ahead;
+	if (*ahead != '/')
+		return;
+	fd = open(ahead, O_RDONLY | O_CLOEXEC);
+	ahead = mmap(NULL, 32, PROT_READ, MAP_SHARED, fd, 0);
+	if (ahead == MAP_FAILED)
+		abort();
+	close(fd);
+}
 
 int clock_gettime(clockid_t id, struct timespec *t)
 {
@@ -10,7 +32,7 @@ int clock_gettime(clockid_t id, struct timespec *t)
 	int rc = real(id, t);
 
 	if (!rc && id == CLOCK_REALTIME)
-		t->tv_sec += atoll(getenv("CLOCK_AHEAD"));
+		t->tv_sec += atoll(ahead);
 	return rc;
 }
 

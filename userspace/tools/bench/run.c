@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/syscall.h>
 #include <sys/resource.h>
 
 #include "bench.h"
@@ -303,7 +304,8 @@ static void loop(struct bench *b, int ep)
 			issue_arrivals(b, now);
 		submit_all(b, now);
 		wait = poll_timeout(b, now, scan_at);
-		got = epoll_pwait2(ep, events, EVENTS, &wait, NULL);
+		/* glibc has this function only since 2.35. */
+		got = syscall(SYS_epoll_pwait2, ep, events, EVENTS, &wait, NULL, 0);
 		for (i = 0; i < got; i++)
 			poll_client(b, events[i].data.u32);
 		now = now_ns();

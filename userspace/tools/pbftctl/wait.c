@@ -13,6 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/health/activity.h"
+#include "lib/netlink/control_socket.h"
 #include "lib/util/clock.h"
 #include "lib/netlink/control_socket.h"
 #include "tools/pbftctl/common/pbftctl.h"
@@ -24,7 +26,8 @@
 #define PROGRESS_DELAY	NSEC_PER_SEC	/* after this long, a terminal shows the progress */
 /* How long to wait for a userspace replica to start, if there is no --timeout. */
 #define START_TIME	(30 * NSEC_PER_SEC)
-/* The largest --timeout in seconds. It is small enough that the deadline cannot overflow. */
+#define QUERY_SECONDS	60
+#define RECONNECT	(EXIT_TIMEOUT + 100)
 
 struct wanted {
 	const struct command *cmd;
@@ -125,14 +128,33 @@ static bool configs_match(struct wanted *w, const struct pbft_nl_instance *in)
 	return !why.differs[0];
 }
 
+/* Let no query outlast the deadline by more than a second. */
+static void limit_queries(const struct wanted *w)
+{
+	const u64 now = now_ns();
+
+	if (w->deadline)
+		pbft_control_timeout = min_t(u64, QUERY_SECONDS,
+					     (max(w->deadline, now) - now) / NSEC_PER_SEC + 1);
+}
+
+/* A daemon closes its socket while it enters a new epoch, and does not answer while it hangs. */
+static bool may_return(const struct wanted *w)
+{
+	struct pbft_activity a;
+
+	return !w->or_down && is_path(w->name) && read_activity(w->name, &a);
+}
+
 /* Check the awaited conditions once. Return -1 to keep waiting, or else the exit status. */
 static int poll_status(struct wanted *w, struct pbft_nl *nl)
 {
 	struct pbft_nl_instance *in;
 	int rc;
 
-	if (get_instance(w->cmd, nl, w->name, &in))
-		return EXIT_FAILED;
+	limit_queries(w);
+	if (pbft_nl_get(nl, w->name, &in) || !in)
+		return may_return(w) ? RECONNECT : query_failed(w->cmd, nl, w->name);
 	rc = condition_met(w, &in->st) && (!w->synced || configs_match(w, in)) ? EXIT_OK : -1;
 	if (rc < 0 && w->progress)
 		draw(w, &in->st);
@@ -181,7 +203,7 @@ static int wait_for(struct wanted *w, struct pbft_nl *nl,
 		rc = pbft_nl_events_recv(events, on_event, NULL);
 		/* Lost events are harmless, because the state is read again. */
 		if (rc < 0 && rc != -ENOBUFS)
-			return failed(w->cmd, "%s", pbft_nl_error(events));
+			return may_return(w) ? RECONNECT : failed(w->cmd, "%s", pbft_nl_error(events));
 	}
 	return rc;
 }
@@ -237,16 +259,17 @@ static int wait_released(const struct wanted *w)
 	return EXIT_OK;
 }
 
-static int wait_now(struct wanted *w)
+static int connect_and_wait(struct wanted *w)
 {
+	const u64 began = now_ns();
 	struct pbft_nl *nl, *events;
+	char err[512];
 	int rc;
 
-	w->began = now_ns();
-	w->progress |= isatty(STDERR_FILENO) && !wants_json;
+	limit_queries(w);
 	/* Wait for a userspace replica's socket, because its process may still be starting. */
 	while (is_path(w->name) && !is_listening(control_path(w->name))) {
-		if (w->or_down || (!w->deadline && now_ns() - w->began > START_TIME))
+		if (w->or_down || (!w->deadline && now_ns() - began > START_TIME))
 			break;
 		if (w->deadline && now_ns() >= w->deadline) {
 			failed(w->cmd, "%s: timeout; %s", w->name,
@@ -255,14 +278,36 @@ static int wait_now(struct wanted *w)
 		}
 		poll(NULL, 0, POLL_MS);
 	}
-	if (open_events(w->cmd, w->name, &events))
-		return EXIT_FAILED;
+	if (!may_return(w) || !is_listening(control_path(w->name)))
+		rc = open_events(w->cmd, w->name, &events);
+	else
+		rc = pbft_nl_connect(&events, control_path(w->name), true, err, sizeof(err)) ? RECONNECT : 0;
+	if (rc)
+		return rc;
 	rc = open_replica(w->cmd, w->name, &nl);
 	if (!rc) {
 		rc = wait_for(w, nl, events);
 		pbft_nl_close(nl);
 	}
 	pbft_nl_close(events);
+	return rc;
+}
+
+static int wait_now(struct wanted *w)
+{
+	int rc;
+
+	w->began = now_ns();
+	w->progress |= isatty(STDERR_FILENO) && !wants_json;
+	while ((rc = connect_and_wait(w)) == RECONNECT) {
+		if (w->deadline && now_ns() >= w->deadline) {
+			end_bar(w);
+			failed(w->cmd, "%s: timeout; the daemon runs, but does not answer: see whether it is stopped, or waits for its disk",
+			       w->name);
+			return EXIT_TIMEOUT;
+		}
+		poll(NULL, 0, POLL_MS);
+	}
 	return rc;
 }
 

@@ -181,4 +181,7 @@ void query_stall_reason(const char *name, const struct pbft_nl_status *st, bool 
 void print_stall_reason(FILE *f, const char *before, const struct pbft_nl_status *st,
 			const struct pbft_diagnosis *why);
 
+/* Report that pbft_nl_get() has failed for the instance @name, and return the exit status. */
+int query_failed(const struct command *cmd, struct pbft_nl *nl, const char *name);
+
 #endif /* PBFT_TOOLS_PBFTCTL_COMMON_PBFTCTL_H */

@@ -200,12 +200,17 @@ int set_failed(const struct command *cmd, struct pbft_nl *nl, const char *name)
 	return failed(cmd, "%s: %s", name, pbft_nl_error(nl));
 }
 
+int query_failed(const struct command *cmd, struct pbft_nl *nl, const char *name)
+{
+	return activity_text(name) ? failed(cmd, "%s: %s; %s", name, pbft_nl_error(nl),
+					    activity_text(name)) : set_failed(cmd, nl, name);
+}
+
 int get_instance(const struct command *cmd, struct pbft_nl *nl,
 		 const char *name, struct pbft_nl_instance **in)
 {
 	if (pbft_nl_get(nl, name, in))
-		return activity_text(name) ? failed(cmd, "%s: %s; %s", name, pbft_nl_error(nl),
-						    activity_text(name)) : set_failed(cmd, nl, name);
+		return query_failed(cmd, nl, name);
 	if (!*in)
 		return failed(cmd, "%s: the kernel returned no information about it", name);
 	return 0;

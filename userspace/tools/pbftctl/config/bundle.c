@@ -13,18 +13,32 @@
 
 #define MARK		"# kpbft bundle, format "
 #define FIRST_LINE	MARK "1. It has a private key: see pbftctl join."
-/* This is a comment outside the checksum, so that earlier releases still read the bundle. */
+/* The bundles of an earlier release have this comment, outside the checksum. */
 #define RETAIN_LINE	"# Replicas join with --retain " DEFAULT_RETAIN "."
-#define CLIENT_NAME_MAX	100
 #define BUNDLE_MAX	(4u << 20)
 
 static const char *const roles[] = {
 	[BUNDLE_VOTER] = "voter", [BUNDLE_STANDBY] = "standby", [BUNDLE_CLIENT] = "client",
 };
 
+/* Return the text of @c without the clients' names, as earlier releases print it. */
+static char *unnamed_text(const struct pbft_cluster *c)
+{
+	char *text = pbft_cluster_text(c), *to = text;
+
+	for (const char *line = text, *end; line && *line; line = end) {
+		end = strchr(line, '\n') + 1;
+		if (*line != '#')
+			to = (char *)memmove(to, line, end - line) + (end - line);
+	}
+	if (to)
+		*to = 0;
+	return text;
+}
+
 static void checksum(char hex[17], const struct bundle *b, const struct pbft_cluster *c)
 {
-	char *text = pbft_cluster_text(c);
+	char *text = unnamed_text(c);
 	const u8 role = b->role;
 	const struct pbft_iov iov[] = {
 		{ &role, 1 }, { b->key, sizeof(b->key) }, { b->service, strlen(b->service) + 1 },
@@ -49,9 +63,8 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 	pbft_cluster_free(&c);
 	pbft_key_to_text(key, b->key);
 	len = asprintf(&text, FIRST_LINE "\nRole = %s\nKey = %s\nService = %s\nSnapshot = %s\n"
-		       "Checksum = %s\n%s\n%s", roles[b->role], key, b->service,
-		       b->snapshot[0] ? b->snapshot : "none", sum, b->retain ? RETAIN_LINE "\n" : "",
-		       b->cluster_text);
+		       "Checksum = %s\n\n%s", roles[b->role], key, b->service,
+		       b->snapshot[0] ? b->snapshot : "none", sum, b->cluster_text);
 	explicit_bzero(key, sizeof(key));
 	if (len < 0)
 		return failed(cmd, "out of memory");
@@ -191,14 +204,10 @@ const char *check_service(const char *service)
 
 int check_client_name(const struct command *cmd, const char *name)
 {
-	const char *at = name;
-
-	while (isalnum((unsigned char)*at) || (at > name && *at && strchr("._-", *at)))
-		at++;
-	if (*name && !*at && at - name <= CLIENT_NAME_MAX)
+	if (pbft_is_client_name(name))
 		return 0;
 	return usage_error(cmd, "\"%s\" is not the name of a client, which has up to %u letters, digits, '.', '_' and '-', and begins with a letter or digit",
-			   name, CLIENT_NAME_MAX);
+			   name, PBFT_CLIENT_NAME_MAX);
 }
 
 int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], const char *machine)

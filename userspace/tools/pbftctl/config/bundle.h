@@ -25,9 +25,9 @@ struct bundle {
 	u8 key[32];
 	char service[SERVICE_MAX];		/* the argument of pbftd --service */
 	char snapshot[2 * PBFT_DIGEST_LEN + 1];	/* id of the snapshot to restore, or empty */
-	bool retain;				/* replicas run with --retain DEFAULT_RETAIN */
 	const char *cluster_text;
-	/* The last two fields are set only by bundle_read(). */
+	/* The remaining fields are set only by bundle_read(). */
+	bool retain;				/* the replica runs with --retain DEFAULT_RETAIN */
 	struct pbft_cluster cluster;
 	char *text;
 };

@@ -144,20 +144,63 @@ static size_t restore_defaults(char text[STEPS_BYTES], size_t len, const struct 
 	return len;
 }
 
+/* Does the first argument of @s stand for a client that exists? */
+static bool takes_client(const struct pbft_step *s)
+{
+	return s->kind && !strncmp(s->kind->args, "CLIENT", strlen("CLIENT"));
+}
+
+/* Does the change that begins with the @len bytes of @text continue with a client? */
+static bool expects_client(const char *text, size_t len)
+{
+	char why[PBFT_REFUSAL_MAX];
+	struct pbft_change ch;
+	const bool incomplete = pbft_change_parse(&ch, text, len, why) && ch.n_steps;
+	const struct pbft_step *s = incomplete ? &ch.steps[ch.n_steps - 1] : NULL;
+	const bool expects = s && takes_client(s) && !*s->arg[0];
+
+	pbft_change_free(&ch);
+	return expects;
+}
+
+/* Find the one client that is called @name. The signed text has only ids. */
+static int find_client(const struct command *cmd, const struct pbft_cluster *c, const char *name,
+		       u64 *id)
+{
+	*id = 0;
+	for (const struct pbft_node *n = c->clients; n < c->clients + c->n_clients; n++) {
+		if (n->removed || strcmp(n->name, name))
+			continue;
+		if (*id)
+			return failed(cmd, "the clients %" PRIu64 " and %u both have the name %s: give the id", *id,
+				      n->id, name);
+		*id = n->id;
+	}
+	return *id ? 0 : failed(cmd, "%s is not an id, and no client in the cluster file has that name; \"pbftctl members\" shows the names, and updates the file",
+				name);
+}
+
 static int compose(const struct command *cmd, struct pbft_change *ch, const struct pbft_cluster *c,
 		   const char **words)
 {
 	char text[STEPS_BYTES], why[PBFT_REFUSAL_MAX] = "out of memory";
 	size_t len = sprintf(text, "cluster 0x%016" PRIx64 " epoch %u change %u", c->cfg.cluster,
 			     c->cfg.epoch, c->change + 1);
+	u64 id;
 
 	for (; *words && len < sizeof(text); words++) {
-		if (!expects_prefix(text, len))
+		if (pbft_is_client_name(*words) && !pbft_number_from_text(&id, *words, U64_MAX) &&
+		    expects_client(text, len)) {
+			if (find_client(cmd, c, *words, &id))
+				return EXIT_FAILED;
+			len += snprintf(text + len, sizeof(text) - len, " %" PRIu64, id);
+		} else if (!expects_prefix(text, len)) {
 			len += snprintf(text + len, sizeof(text) - len, "\n%s", *words);
-		else if (**words)
+		} else if (**words) {
 			len = add_prefix(text, len, *words);
-		else
+		} else {
 			return usage_error(cmd, "a prefix is empty: for every key, write '*'");
+		}
 	}
 	if (len >= sizeof(text))
 		return failed(cmd, "a change has at most %zu bytes: split it in two", sizeof(text) - 1);
@@ -252,12 +295,16 @@ static int sign(struct signing *s, const char *key_path, const char *path)
 	return rc ? failed(s->cmd, "%s cannot be written: %s", path, strerror(-rc)) : 0;
 }
 
-static const char *describe_step(const struct pbft_step *step)
+static const char *describe_step(const struct pbft_cluster *c, const struct pbft_step *step)
 {
-	static char text[512 + 3 * PBFT_PREFIX_TEXT_SIZE];
+	static char text[512 + PBFT_CLIENT_NAME_MAX + 3 * PBFT_PREFIX_TEXT_SIZE];
+	const struct pbft_node *client = NULL;
 	const char *description = step->kind->description;
 	char *out = text;
+	u64 id;
 
+	if (takes_client(step) && pbft_number_from_text(&id, step->arg[0], U32_MAX))
+		client = pbft_cluster_client(c, id);
 	if (step->kind == pbft_step_kind("assign") && !strcmp(step->arg[1], PBFT_NO_ROLE))
 		description = "client $1 has no role, and may read and write every key";
 	if (step->kind == pbft_step_kind("allow") && !strcmp(step->arg[2], "*"))
@@ -265,11 +312,14 @@ static const char *describe_step(const struct pbft_step *step)
 	for (const char *at = description; *at; at++)
 		out += *at == '$' ? sprintf(out, "%.*s", PBFT_PREFIX_TEXT_SIZE, step->arg[*++at - '1']) :
 				    sprintf(out, "%c", *at);
+	if (client && client->name[0])
+		sprintf(out, " (%s)", client->name);
 	return text;
 }
 
-static void print_as_json(const struct pbft_change *ch, u32 needed, const char *lockout)
+static void print_as_json(const struct signing *s, u32 needed, const char *lockout)
 {
+	const struct pbft_change *ch = &s->ch;
 	struct json_object *o = json_object_new_object();
 	struct json_object *steps = json_object_new_array(), *admins = json_object_new_array();
 
@@ -280,17 +330,20 @@ static void print_as_json(const struct pbft_change *ch, u32 needed, const char *
 	put_u64(o, "needed", needed);
 	put_string(o, "lockout", lockout);
 	for (u32 i = 0; i < ch->n_steps; i++)
-		json_object_array_add(steps, json_object_new_string(describe_step(&ch->steps[i])));
+		json_object_array_add(steps,
+				      json_object_new_string(describe_step(&s->before, &ch->steps[i])));
 	for (u32 i = 0; i < ch->n_signed; i++)
 		json_object_array_add(admins, json_object_new_uint64(ch->signature[i].admin));
 	print_json(o);
 }
 
-static void print_change(const struct pbft_change *ch, u32 needed, const char *lockout)
+static void print_change(const struct signing *s, u32 needed, const char *lockout)
 {
+	const struct pbft_change *ch = &s->ch;
+
 	printf("change %" PRIu64 " in epoch %" PRIu64 ":\n", ch->number, ch->epoch);
 	for (u32 i = 0; i < ch->n_steps; i++)
-		printf("  %s\n", describe_step(&ch->steps[i]));
+		printf("  %s\n", describe_step(&s->before, &ch->steps[i]));
 	printf("signed by %s", ch->n_signed ? "" : "nobody");
 	for (u32 i = 0; i < ch->n_signed; i++)
 		printf("%sadmin %" PRIu64, i ? ", " : "", ch->signature[i].admin);
@@ -323,7 +376,7 @@ static int run_sign(const struct command *cmd, int argc, char **argv)
 
 		if (!needed)
 			lockout_check(&s.ch, &s.proofs, &s.before, s.after, lockout);
-		(wants_json ? print_as_json : print_change)(&s.ch, needed, lockout);
+		(wants_json ? print_as_json : print_change)(&s, needed, lockout);
 	}
 	pbft_change_free(&s.ch);
 	pbft_cluster_close(s.after);
@@ -339,8 +392,10 @@ const struct command cmd_change = {
 	"  -c, --cluster FILE     the current cluster file; pbftctl members updates it\n"
 	"These steps take effect immediately:\n"
 	"  client ID PUBLICKEY    register a client\n"
-	"  revoke ID              remove a client\n"
-	"  rotate ID PUBLICKEY    replace the key of a client\n"
+	"  revoke CLIENT          remove a client, given by its id or name\n"
+	"  rotate CLIENT PUBLICKEY\n"
+	"                         replace the key of a client\n"
+	"  name CLIENT NAME       name a client, as pbftctl invite does\n"
 	"  allow ROLE read|write PREFIX\n"
 	"                         let a role access the keys with a prefix; write includes\n"
 	"                         read; '*' is every key, and %XX is any byte\n"
@@ -352,7 +407,7 @@ const struct command cmd_change = {
 	"  admin ID SIGNKEY       add an administrator, or replace an administrator's key; the\n"
 	"                         change must also be signed with the new key\n"
 	"  dismiss ID             remove an administrator\n"
-	"  set Approvals=K, set ReplaceAfter=TIME\n"
+	"  set Approvals=K, set ReplaceAfter=TIME, set Retain=TIME|forever|unset\n"
 	"  drop                   cancel the pending change\n"
 	"These steps start a new epoch, in which all voters have new keys:\n"
 	"  replace VOTER STANDBY  replace a voter with a standby; the two swap ids\n"

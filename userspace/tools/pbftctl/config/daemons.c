@@ -49,7 +49,8 @@ bool follow_epochs(struct pbft_cluster *c)
 	return c->cfg.epoch != first;
 }
 
-enum standby_state ask_standby(const struct pbft_cluster *c, u32 id)
+/* Ask member @id for the statement of the given @kind that it has signed. */
+static enum standby_state ask_member(const struct pbft_cluster *c, u32 id, u32 kind)
 {
 	struct pbft_cert_fetch ask = { 0 };
 	struct pbft_cluster all = *c;
@@ -58,7 +59,7 @@ enum standby_state ask_standby(const struct pbft_cluster *c, u32 id)
 	bool connected = false;
 
 	pbft_cluster_resolve(c);
-	pbft_cert_fetch_from(&ask, c, BIT_ULL(id), pbft_cert_id(c, PBFT_STANDBY_REPORT), now_ns());
+	pbft_cert_fetch_from(&ask, c, BIT_ULL(id), pbft_cert_id(c, kind), now_ns());
 	while (ask.open) {
 		poll(NULL, 0, POLL_MS);
 		s = pbft_cert_fetch_next(&ask, now_ns());
@@ -70,4 +71,14 @@ enum standby_state ask_standby(const struct pbft_cluster *c, u32 id)
 		pbft_cert_signers(s, &all, &signers);
 	free(s);
 	return signers & BIT_ULL(id) ? STANDBY_RUNNING : connected ? STANDBY_UNPROVEN : STANDBY_ABSENT;
+}
+
+enum standby_state ask_standby(const struct pbft_cluster *c, u32 id)
+{
+	return ask_member(c, id, PBFT_STANDBY_REPORT);
+}
+
+bool voter_runs(const struct pbft_cluster *c, u32 id)
+{
+	return ask_member(c, id, PBFT_REQUIREMENTS) == STANDBY_RUNNING;
 }

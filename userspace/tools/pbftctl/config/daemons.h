@@ -19,4 +19,7 @@ enum standby_state {
 
 enum standby_state ask_standby(const struct pbft_cluster *c, u32 id);
 
+/* Does a daemon with the key of voter @id run at that voter's endpoint? */
+bool voter_runs(const struct pbft_cluster *c, u32 id);
+
 #endif /* PBFT_TOOLS_PBFTCTL_CONFIG_DAEMONS_H */

@@ -12,6 +12,7 @@
 #include "supported.h"
 #include "session.h"
 #include "show_roles.h"
+#include "lib/config/setting.h"
 #include "lib/membership/members.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
@@ -139,15 +140,14 @@ static int fetch_version(struct connection *t)
 	return rc;
 }
 
-/* A new cluster enables its version soon after it begins, so wait a little if @ch needs that. */
-static int await_version(struct connection *t, const struct pbft_change *ch)
+/* A new cluster enables its version soon after it begins, so wait a little if one is @needed. */
+static int await_version(struct connection *t, bool needed)
 {
 	const u64 now = now_ns();
 	const u64 until = now + min_t(u64, VERSION_WAIT, (max(t->deadline, now) - now) / 2);
 	int rc;
 
-	while (!(rc = fetch_version(t)) && !t->m.version && pbft_change_edits_rules(ch) &&
-	       now_ns() < until)
+	while (!(rc = fetch_version(t)) && !t->m.version && needed && now_ns() < until)
 		poll(NULL, 0, PAUSE_MS);
 	return rc;
 }
@@ -194,6 +194,7 @@ static void print_as_json(const struct pbft_members *m)
 	put_u64(o, "approvals", c->approvals);
 	put_string(o, "under_way", describe_pending(m));
 	put_u64(o, "cluster_version", m->version);
+	put_string(o, "retain", pbft_value_text(where, PBFT_VALUE_RETENTION, c->retain));
 	put_roles(o, m);
 	put_json(o, "members", list);
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
@@ -230,6 +231,8 @@ static int print_members(const struct pbft_members *m)
 	}
 	if (m->version)
 		printf("cluster version %u\n", m->version);
+	if (c->retain)
+		printf("Retain = %s\n", pbft_value_text(where, PBFT_VALUE_RETENTION, c->retain));
 	print_roles(m);
 	if (m->next)
 		puts(describe_pending(m));
@@ -253,12 +256,15 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 	const struct pbft_log_head head = { .seq = 1, .time = clock_ns(CLOCK_REALTIME) };
 	char why[PBFT_REFUSAL_MAX] = "out of memory";
 	const struct pbft_node *submitter;
-	int rc = fetch(t) ?: await_version(t, ch);
+	int rc = fetch(t) ?: await_version(t, pbft_change_version(ch));
 
 	t->waits[0] = 0;
 	then->version = t->m.version;
 	if (rc)
 		return rc;
+	if (ch->cluster == t->m.now->cfg.cluster && ch->number <= t->m.now->change)
+		return failed(t->cmd, "refused: change number %" PRIu64 " is already used: the next change must have number %u; \"pbftctl members\" updates a cluster file, with which you can write and sign the change again",
+			      ch->number, t->m.now->change + 1);
 	if (pbft_members_decode(then, t->m.bytes, t->m.len) ||
 	    pbft_members_change(then, ch, &head, why) ||
 	    lockout_check(ch, &t->proofs, t->m.now, then->now, why) ||
@@ -371,16 +377,36 @@ static int await_epoch(struct connection *t, const struct pbft_change *ch,
 	return rc;
 }
 
+/*
+ * If @ch does nothing but lower Mtu, set then->next to its outcome according to the cluster file. A
+ * path that needs this change may lose every download of the membership, until the change is made.
+ */
+static bool lowers_mtu(const struct connection *t, const struct pbft_change *ch,
+		       struct pbft_members *then)
+{
+	char why[PBFT_REFUSAL_MAX];
+
+	if (t->dry_run || ch->n_steps != 1 || ch->steps->kind != pbft_step_kind("set") ||
+	    pbft_change_verify(ch, &t->file, why))
+		return false;
+	if (pbft_change_apply(ch, &t->file, 1, &then->now, &then->next, why))
+		*then = (struct pbft_members){ 0 };
+	return then->next && then->next->mtu < t->file.mtu;
+}
+
 static int run_submit(const struct command *cmd, int argc, char **argv)
 {
 	struct pbft_members then = { 0 };
 	struct connection t = { .cmd = cmd };
 	struct pbft_change ch = { 0 };
 	const char *file = NULL;
-	int rc = begin(&t, argc, argv, &file) ?: load_change(cmd, &ch, &t.proofs, file) ?:
-		 simulate_change(&t, &ch, &then);
-	const bool own_key = !rc && replaces_own_key(&t, &then);
+	int rc = begin(&t, argc, argv, &file) ?: load_change(cmd, &ch, &t.proofs, file);
+	bool own_key = false;
 
+	if (!rc && !lowers_mtu(&t, &ch, &then)) {
+		rc = simulate_change(&t, &ch, &then);
+		own_key = !rc && replaces_own_key(&t, &then);
+	}
 	if (own_key)
 		rc = check_new_key(&t, &then);
 	if (!rc)
@@ -431,6 +457,14 @@ const struct pbft_cluster *admin_pending(const struct admin_session *s)
 const struct pbft_role *admin_role(const struct admin_session *s, u32 client)
 {
 	return pbft_members_role(&s->t.m, client);
+}
+
+int admin_version(struct admin_session *s, u32 *version)
+{
+	const int rc = await_version(&s->t, s->t.m.now->state_format == 2);
+
+	*version = s->t.m.version;
+	return rc;
 }
 
 static int sign_alone(struct connection *t, struct pbft_change *ch, const char *path)

@@ -19,13 +19,26 @@ static bool is_permission_of(const struct pbft_rule *rule, const struct pbft_rol
 	return !rule->client && !strcmp(rule->role, role->name);
 }
 
+static void print_client(const struct pbft_node *c)
+{
+	printf(c->name[0] ? " %u (%s)" : " %u", c->id, c->name);
+}
+
+static bool has_names(const struct pbft_cluster *c)
+{
+	for (u32 i = 0; i < c->n_clients; i++)
+		if (c->clients[i].name[0] && !c->clients[i].removed)
+			return true;
+	return false;
+}
+
 static void print_clients(const struct pbft_members *m, const struct pbft_role *role)
 {
 	u32 id = next_client(m, role, 0);
 
 	fputs(!id ? "no client" : next_client(m, role, id) ? "clients" : "client", stdout);
 	for (; id; id = next_client(m, role, id))
-		printf(" %u", id);
+		print_client(pbft_cluster_client(m->now, id));
 	putchar('\n');
 }
 
@@ -34,9 +47,11 @@ void print_roles(const struct pbft_members *m)
 	const struct pbft_rules *r = m->rules;
 	char text[PBFT_PREFIX_TEXT_SIZE];
 
-	if (!r)
+	if (!r && !has_names(m->now))
 		return;
-	for (const struct pbft_role *role = r->role; role < r->role + r->n_roles; role++) {
+	for (u32 i = 0; r && i < r->n_roles; i++) {
+		const struct pbft_role *role = &r->role[i];
+
 		printf("role %s: ", role->name);
 		print_clients(m, role);
 		if (!role->readable.count)
@@ -73,8 +88,15 @@ static struct json_object *prefixes_json(const struct pbft_rules *r, const struc
 
 void put_roles(struct json_object *o, const struct pbft_members *m)
 {
-	struct json_object *list = json_object_new_array();
+	struct json_object *list = json_object_new_array(), *names = json_object_new_object();
+	char id[16];
 
+	put_json(o, "client_names", names);
+	for (const struct pbft_node *c = m->now->clients; c < m->now->clients + m->now->n_clients; c++) {
+		sprintf(id, "%u", c->id);
+		if (c->name[0] && !c->removed)
+			put_string(names, id, c->name);
+	}
 	put_json(o, "roles", list);
 	put_json(o, "unrestricted", clients_json(m, NULL));
 	for (u32 i = 0; m->rules && i < m->rules->n_roles; i++) {

@@ -2,6 +2,7 @@
 /* pbftctl doctor: reports present and impending problems of the cluster, with remedies. */
 #include <ctype.h>
 #include <inttypes.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "doctor.h"
@@ -15,6 +16,7 @@
 #define TIME_DEFAULT	(5 * NSEC_PER_SEC)
 /* Seconds to wait for the local replica's answer, before reporting that it hangs. */
 #define CONTROL_TIMEOUT	8
+#define FULL_DISK	(8u << 20)	/* fewer free bytes are too few for a checkpoint */
 #define TIME_MAX	(3600 * NSEC_PER_SEC)
 
 static const char *const severities[] = { "problem", "warning", "note" };
@@ -226,14 +228,22 @@ static void print_last_error(const struct command *cmd, const char *name)
 {
 	char path[PATH_MAX], text[1024];
 	struct pbft_activity a;
+	struct statvfs fs;
 	size_t len;
 	u8 *data;
+	bool full;
 
 	snprintf(path, sizeof(path), "%s/" PBFT_LAST_ERROR_FILE, database_path(name));
 	if (read_activity(name, &a))
 		return;
+	/* A daemon that has ended for this reason could not write its error either. */
+	full = !statvfs(database_path(name), &fs) && fs.f_blocks &&
+	       (u64)fs.f_bavail * fs.f_frsize < FULL_DISK;
+	if (full)
+		failed(cmd, "the replica's daemon does not run, and the disk of %s is full: free some space there, and start it",
+		       database_path(name));
 	if (pbft_file_read(path, 4096, &data, &len)) {
-		if (!access(database_path(name), F_OK))
+		if (!full && !access(database_path(name), F_OK))
 			failed(cmd, "the replica's daemon does not run, and has left no error: start it with systemctl, or with the command that pbftctl join has printed");
 		return;
 	}

@@ -108,6 +108,7 @@ void doctor_daemons(struct doctor *d);		/* what each daemon finds wrong with its
 /* Report what the local daemon does in place of running a replica. This needs only d->found. */
 void doctor_activity(struct doctor *d, const struct pbft_activity *a);
 void doctor_services(struct doctor *d);		/* services and states that must agree */
+void doctor_agreed(struct doctor *d);		/* the cluster's version, retention, roles and time */
 /* Check packet loss, TCP connectivity, standbys and membership changes. */
 void doctor_members(struct doctor *d);
 /* Check that the standby @id, whose report is @r, can read the membership. */

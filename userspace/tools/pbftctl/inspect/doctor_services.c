@@ -154,16 +154,6 @@ static void check_storage(struct doctor *d)
 			size_text(le64_to_cpu(DAEMON(d, model)->map_size)).s);
 }
 
-static void check_retention(struct doctor *d)
-{
-	const u64 without = daemons_with(d, PBFT_DF_NO_RETAIN);
-
-	if (without)
-		finding(d, NOTE, "retain", WHOLE_CLUSTER,
-			"Automatic compaction is off on %s. Unless f + 1 voters have it or a client compacts, the history grows until the store is full.\nRestart one after the other with pbftd --retain 1h, or with --retain 0 to keep all history.",
-			REPLICAS(without));
-}
-
 void doctor_services(struct doctor *d)
 {
 	u64 same;
@@ -175,5 +165,5 @@ void doctor_services(struct doctor *d)
 	check_programs(d, same);
 	states(d);
 	check_storage(d);
-	check_retention(d);
+	doctor_agreed(d);
 }

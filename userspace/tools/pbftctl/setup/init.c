@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/config/setting.h"
 #include "lib/util/file.h"
 #include "tools/pbftctl/backup/database.h"
 #include "tools/pbftctl/config/bundle.h"
@@ -46,6 +47,7 @@ struct init {
 	struct new_key admin, client;
 	struct pbft_snap_info snapshot;
 	char *text;		/* the text of the cluster file */
+	u64 retain;		/* its setting Retain */
 };
 
 /* Say how the data of the service @from gets into a cluster with the service @to. */
@@ -108,8 +110,11 @@ static void print_clients(const struct init *in, FILE *f)
 			continue;
 		next = max(next, client->id + 1);
 		pbft_key_to_text(key, client->public_key);
-		if (!client->removed)
-			fprintf(f, "[Client]\nId = %u\nPublicKey = %s\n", client->id, key);
+		if (client->removed)
+			continue;
+		fprintf(f, "[Client]\nId = %u\nPublicKey = %s\n", client->id, key);
+		if (client->name[0])
+			fprintf(f, "Name = %s\n", client->name);
 	}
 	fprintf(f, "[Client]\nId = %u\nPublicKey = %s\n", next, in->client.public_key);
 }
@@ -117,6 +122,7 @@ static void print_clients(const struct init *in, FILE *f)
 static void print_cluster(const struct init *in, FILE *f, u64 id)
 {
 	const struct pbft_cluster *old = in->snapshot.members.now;
+	char text[PBFT_VALUE_TEXT_LEN];
 
 	fprintf(f, "[Cluster]\nId = 0x%016" PRIx64 "\nApprovals = 1\n", id);
 	for (int i = 0; i < in->set.count; i++)
@@ -126,6 +132,9 @@ static void print_cluster(const struct init *in, FILE *f, u64 id)
 			fprintf(f, "%s = %s\n", p->key, p->value);
 	if (old && old->open_clients && !is_set(in, "OpenClients"))
 		fprintf(f, "OpenClients = yes\n");
+	if (!strcmp(in->service, "mvcc") && !is_set(in, "Retain"))
+		fprintf(f, "Retain = %s\n", old && old->retain ?
+			pbft_value_text(text, PBFT_VALUE_RETENTION, old->retain) : DEFAULT_RETAIN);
 	fprintf(f, "[Admin]\nId = 1\nSignKey = %s\n", in->admin.sign_key);
 	for (u32 i = 0; i < in->n; i++)
 		fprintf(f, "[Replica]\nId = %u\nPublicKey = %s\nSignKey = %s\nEndpoint = %s\n", i,
@@ -163,6 +172,7 @@ static int make_cluster(struct init *in)
 		rc = EXIT_FAILED;
 	} else {
 		in->text = pbft_cluster_text(&c);
+		in->retain = c.retain;
 		rc = in->text ? 0 : failed(in->cmd, "out of memory");
 		pbft_cluster_free(&c);
 	}
@@ -185,7 +195,6 @@ static int write_bundles(const struct init *in)
 	int rc = 0;
 
 	strcpy(b.service, in->service);
-	b.retain = !strcmp(in->service, "mvcc");
 	if (in->from)
 		hex_text(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
 	for (u32 i = 0; !rc && i < in->n; i++) {
@@ -253,9 +262,14 @@ static void report(const struct init *in)
 		printf("  %s\n", in_dir(in, name));
 	}
 	printf("The cluster begins when all have joined. Then delete the copies of these bundles.\n");
-	if (in->from && !strcmp(in->service, "mvcc"))
-		printf("It keeps history for an hour, also that of the snapshot: see --retain of pbftd.\n");
-	printf("Give each application's machine its own key: pbftctl invite NAME --client\n");
+	if (in->from && in->retain)
+		printf("It has Retain = %s, also for the history in the snapshot: --set changes that.\n",
+		       pbft_value_text(name, PBFT_VALUE_RETENTION, in->retain));
+	if (in->snapshot.members.now)
+		printf("Applications keep their keys and roles: give them %s, and restart them.\n",
+		       in_dir(in, "cluster.conf"));
+	else
+		printf("Give each application's machine its own key: pbftctl invite NAME --client\n");
 	printf("%s has the operator's key, which may read and write everything.\n",
 	       in_dir(in, CLIENTS_BUNDLE));
 	printf("Keep %s safe: it controls the cluster.\n", in_dir(in, "admin.key"));

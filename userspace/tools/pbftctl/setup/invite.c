@@ -5,6 +5,9 @@
  * --add or --replace, it also submits the change that makes the machine a voter once it has joined.
  * Running the command again resumes with the same key, as long as that is the standby's.
  *
+ * No two members may have one endpoint. So a machine that replaces the voter at its own endpoint
+ * stands by at a spare port, and the change that replaces the voter swaps the two endpoints.
+ *
  * With --client, it registers a client instead, and assigns its role in the same change.
  */
 #include <inttypes.h>
@@ -16,6 +19,7 @@
 #include "tools/pbftctl/config/session.h"
 #include "tools/pbftctl/config/show_roles.h"
 
+#define SPARE_PORT	10000	/* how far the spare port is from the voter's */
 #define INVITED_IDS	1000	/* an invited client's id is this plus the number of its change */
 
 struct invite {
@@ -24,7 +28,10 @@ struct invite {
 	bool add, client;
 	u32 client_id;
 	bool joined;		/* the machine already runs as a standby, and needs no bundle */
+	const char *name;	/* of the client */
 	char endpoint[ENDPOINT_MAX];
+	char standby_at[ENDPOINT_MAX];	/* @endpoint, or its spare port */
+	u32 standby, voter;	/* the ids of the new machine, and of the one that it replaces */
 	char conf[PATH_MAX], client_key[PATH_MAX], admin_key[PATH_MAX], bundle[PATH_MAX];
 	struct new_key key;
 	struct bundle b;
@@ -43,10 +50,7 @@ static int submit_step(struct invite *v, struct admin_session *s, const char *fo
 	return admin_submit(s, v->admin_key, step);
 }
 
-/*
- * Get the name of the cluster's service from --service, or else from the file clients.bundle, which
- * pbftctl init wrote. That file also says whether the replicas limit their history.
- */
+/* Get the cluster's service from --service, or else from the file clients.bundle of pbftctl init. */
 static int find_service(struct invite *v)
 {
 	const char *wrong = v->service ? check_service(v->service) : NULL;
@@ -56,19 +60,17 @@ static int find_service(struct invite *v)
 
 	if (wrong)
 		return usage_error(v->cmd, "--service %s: %s", v->service, wrong);
-	snprintf(path, sizeof(path), "%s/" CLIENTS_BUNDLE, v->dir);
-	if (v->service)
+	if (v->service) {
 		strcpy(v->b.service, v->service);
-	if (v->service && access(path, R_OK))
 		return 0;
+	}
+	snprintf(path, sizeof(path), "%s/" CLIENTS_BUNDLE, v->dir);
 	if (access(path, F_OK))
 		return usage_error(v->cmd, "%s is missing: name the cluster's service by --service", path);
 	rc = bundle_read(v->cmd, &b, path);
-	if (!v->service)
-		strcpy(v->b.service, b.service);
-	v->b.retain = !rc && b.retain && !strcmp(v->b.service, b.service);
+	strcpy(v->b.service, b.service);
 	bundle_free(&b);
-	return v->service ? 0 : rc;
+	return rc;
 }
 
 static int write_bundle(struct invite *v, const struct admin_session *s, enum bundle_role role)
@@ -130,6 +132,8 @@ static int read_old_bundle(struct invite *v, const struct pbft_cluster *c,
 		return 0;
 	rc = bundle_read(v->cmd, &old, v->bundle);
 	owner = rc ? NULL : bundle_key_owner(c, old.key);
+	if (owner && v->replace && owner->id == v->voter)
+		owner = NULL;
 	if (rc || old.cluster.cfg.cluster != c->cfg.cluster || (owner && owner != node))
 		rc = failed(v->cmd, "%s exists, and is no bundle of this cluster for %s: move it away",
 			    v->bundle, v->endpoint);
@@ -151,27 +155,47 @@ static int check_standby(struct invite *v, struct admin_session *s, const struct
 
 	v->joined = state == STANDBY_RUNNING;
 	if (state == STANDBY_UNPROVEN)
-		return failed(v->cmd, "a daemon runs at %s, but does not show the key of standby %u: if it has just started, try again; else stop it, move its files away, and repeat this command",
-			      v->endpoint, node->id);
+		return failed(v->cmd, "a daemon runs at %s, but does not show the key of standby %u: if it has just started, try again; if it belongs to another cluster, give this machine another port",
+			      v->standby_at, node->id);
 	return v->joined ? 0 : submit_step(v, s, "forget %u", node->id);
+}
+
+/* Set v->standby_at. The endpoint of a voter is taken over only from one that has gone. */
+static int find_standby_endpoint(struct invite *v, const struct pbft_cluster *c)
+{
+	const struct pbft_node *node = member_at(c, v->endpoint);
+	const u16 port = node ? pbft_address_port(&node->endpoint) : 0;
+
+	strcpy(v->standby_at, v->endpoint);
+	if (!node || node->id >= c->n_replicas)
+		return 0;
+	if (!v->replace || node->id != v->voter)
+		return failed(v->cmd, "%s is the endpoint of voter %u: if that machine has lost its disk, use --replace %u; else give the new machine another name or port",
+			      v->endpoint, node->id, node->id);
+	if (voter_runs(c, node->id))
+		return failed(v->cmd, "voter %u runs at %s, so there is nothing to replace there", node->id,
+			      v->endpoint);
+	sprintf(strrchr(v->standby_at, ':'), ":%u",
+		port + SPARE_PORT <= U16_MAX ? port + SPARE_PORT : port - SPARE_PORT);
+	return 0;
 }
 
 /* Register the machine as a standby unless it is one, and write its bundle. */
 static int register_standby(struct invite *v, struct admin_session *s)
 {
-	const struct pbft_node *node = member_at(admin_cluster(s), v->endpoint);
+	const struct pbft_node *node = member_at(admin_cluster(s), v->standby_at);
 	bool usable;
 	int rc;
 
 	if (node && node->id < admin_cluster(s)->n_replicas)
-		return failed(v->cmd, "%s is the endpoint of voter %u: give the new machine another name or port",
-			      v->endpoint, node->id);
+		return failed(v->cmd, "the spare port %s is the endpoint of voter %u: give the new machine another name or port",
+			      v->standby_at, node->id);
 	rc = read_old_bundle(v, admin_cluster(s), node, &usable);
 	if (!rc && !usable && node)
 		rc = check_standby(v, s, node);
 	if (!rc && !usable && !v->joined)
 		rc = make_key(v->cmd, &v->key) ?:
-		     submit_step(v, s, "standby %s %s %s", v->endpoint, v->key.public_key,
+		     submit_step(v, s, "standby %s %s %s", v->standby_at, v->key.public_key,
 				 v->key.sign_key);
 	return rc || v->joined ? rc : write_bundle(v, s, BUNDLE_STANDBY);
 }
@@ -196,18 +220,28 @@ static int invite_member(struct invite *v, struct admin_session *s)
 {
 	const struct pbft_node *node;
 	u64 voter = 0;
-	int rc = (v->replace ? find_voter(v, admin_cluster(s), &voter) : 0) ?: register_standby(v, s);
+	int rc = v->replace ? find_voter(v, admin_cluster(s), &voter) : 0;
 
-	if (rc || (!v->add && !v->replace))
+	v->voter = voter;
+	rc = rc ?: find_standby_endpoint(v, admin_cluster(s)) ?: register_standby(v, s);
+	if (rc)
 		return rc;
-	node = member_at(admin_cluster(s), v->endpoint);
+	node = member_at(admin_cluster(s), v->standby_at);
 	if (!node)
 		return failed(v->cmd, "the standby's endpoint in the cluster differs from %s: see pbftctl members",
-			      v->endpoint);
-	if (is_promoted(s, node, v->replace ? &admin_cluster(s)->replicas[voter] : NULL))
+			      v->standby_at);
+	v->standby = node->id;
+	if (!strcmp(v->b.service, "mvcc") && !admin_cluster(s)->retain)
+		failed(v->cmd, "warning: the cluster has no setting Retain, so this machine does not vote to discard history unless you give its daemon the others' --retain; \"pbftctl change set Retain=TIME\" decides for all");
+	if ((!v->add && !v->replace) ||
+	    is_promoted(s, node, v->replace ? &admin_cluster(s)->replicas[voter] : NULL))
 		return 0;
-	return v->add ? submit_step(v, s, "add %u", node->id) :
-			submit_step(v, s, "replace %" PRIu64 " %u", voter, node->id);
+	if (v->add)
+		return submit_step(v, s, "add %u", v->standby);
+	if (!strcmp(v->standby_at, v->endpoint))
+		return submit_step(v, s, "replace %u %u", v->voter, v->standby);
+	return submit_step(v, s, "replace %u %u move %u %s move %u %s", v->voter, v->standby, v->voter,
+			   v->standby_at, v->standby, v->endpoint);
 }
 
 static void report(const struct invite *v)
@@ -216,6 +250,7 @@ static void report(const struct invite *v)
 		struct json_object *o = json_object_new_object();
 
 		put_string(o, "bundle", v->joined ? "" : v->bundle);
+		put_u64(o, "standby", v->standby);
 		print_json(o);
 		return;
 	}
@@ -224,6 +259,10 @@ static void report(const struct invite *v)
 		       v->add || v->replace ? " pbftctl members shows when it votes." : "");
 		return;
 	}
+	if (!v->client)
+		printf("%s is registered as standby %u: a replica that gets all data when it becomes a voter.%s\n",
+		       v->standby_at, v->standby,
+		       v->add || v->replace ? "" : " An application's machine needs --client instead.");
 	printf("Copy %s to its machine, and run there: pbftctl join BUNDLE\n", v->bundle);
 	if (v->add || v->replace)
 		printf("It becomes a voter if it joins within ten minutes; else repeat this command.\n");
@@ -255,16 +294,26 @@ static int read_old_client(struct invite *v, const struct pbft_cluster *c)
 
 static int register_client(struct invite *v, struct admin_session *s)
 {
-	u32 id = INVITED_IDS + admin_cluster(s)->change + 1;
+	const struct pbft_cluster *c = admin_cluster(s);
+	u32 id = INVITED_IDS + c->change + 1, version;
+	char name[PBFT_CLIENT_NAME_MAX + 32] = "";
+	int rc;
 
-	while (pbft_cluster_client(admin_cluster(s), id))
+	for (const struct pbft_node *old = c->clients; old < c->clients + c->n_clients; old++)
+		if (!old->removed && !strcmp(old->name, v->name))
+			failed(v->cmd, "warning: client %u has the name %s too, and its key stays valid until \"pbftctl change revoke %u\"",
+			       old->id, v->name, old->id);
+	while (pbft_cluster_client(c, id))
 		id++;
 	v->client_id = id;
-	if (make_key(v->cmd, &v->key))
-		return EXIT_FAILED;
+	rc = make_key(v->cmd, &v->key) ?: admin_version(s, &version);
+	if (rc)
+		return rc;
+	if (version >= PBFT_VERSION_NAMES)
+		sprintf(name, " name %u %s", id, v->name);
 	if (!v->role)
-		return submit_step(v, s, "client %u %s", id, v->key.public_key);
-	return submit_step(v, s, "client %u %s assign %u %s", id, v->key.public_key, id, v->role);
+		return submit_step(v, s, "client %u %s%s", id, v->key.public_key, name);
+	return submit_step(v, s, "client %u %s%s assign %u %s", id, v->key.public_key, name, id, v->role);
 }
 
 static void report_client(const struct invite *v, const struct pbft_role *role)
@@ -312,6 +361,7 @@ static int prepare_client(struct invite *v, const char *machine, char name[NAME_
 		return usage_error(v->cmd, "--role: %s", why);
 	if (check_client_name(v->cmd, machine))
 		return EXIT_USAGE;
+	v->name = machine;
 	sprintf(name, "%s.bundle", machine);
 	if (!strcasecmp(name, CLIENTS_BUNDLE))
 		return usage_error(v->cmd, CLIENTS_BUNDLE " has the operator's key: choose another name");
@@ -390,7 +440,8 @@ const struct command cmd_invite = {
 	"one administrator, use pbftctl change instead.\n"
 	"  --client           register a client with a key of its own; MACHINE is any name\n"
 	"  --role ROLE        limit that client to what pbftctl change has allowed this role\n"
-	"  --replace VOTER    replace this voter, given by name or id, with the machine\n"
+	"  --replace VOTER    replace this voter, given by name or id, with the machine, which\n"
+	"                     may have the same name and port\n"
 	"  --add              add the machine as a voter\n"
 	"  --dir DIR          the directory created by pbftctl init, with cluster.conf,\n"
 	"                     client.key and admin.key; the bundle is also written there;\n"

@@ -35,7 +35,6 @@ struct join {
 	char listen[PBFT_ENDPOINT_TEXT_LEN];
 	bool userspace;
 	struct bundle b;
-	bool later_epoch;	/* the installed cluster file is newer than the bundle's */
 	bool outdated;		/* the installed cluster file is not newer than the bundle's */
 	bool renews_key;	/* the installed key of a client was rotated or revoked since */
 	uid_t uid;		/* the user that the daemon runs as; -1: our own user */
@@ -152,23 +151,56 @@ static int check_files(struct join *j)
 	if (!exists(j->conf)) {
 		if (exists(j->key) || (replica && (exists(in_state(j, "db/data.mdb").s) ||
 						   exists(in_state(j, "journal").s))))
-			return failed(j->cmd, "%s exists, but not its cluster file %s: move it away",
-				      exists(j->key) ? j->key : j->state, j->conf);
+			return failed(j->cmd, "%s exists, but not its cluster file %s: put that back%s, or use --name or --dir for another cluster",
+				      exists(j->key) ? j->key : j->state, j->conf,
+				      replica ? " from db/" PBFT_MEMBERS_DIR "/cluster.conf" : "");
 		return 0;
 	}
 	if (load_cluster(j->cmd, &c, j->conf))
 		return EXIT_FAILED;
 	same = c.cfg.cluster == j->b.cluster.cfg.cluster;
 	j->outdated = !pbft_cluster_precedes(&j->b.cluster, &c);
-	j->later_epoch = c.cfg.epoch > j->b.cluster.cfg.epoch;
 	pbft_cluster_free(&c);
 	if (same)
 		return 0;
 	if (!replica)
 		return failed(j->cmd, "%s is a file of another cluster: move it and %s away, or use --dir",
 			      j->conf, j->key);
-	return failed(j->cmd, "%s is a file of another cluster: stop that replica and move this file, %s and %s away, or use --name",
+	return failed(j->cmd, "%s is a file of another cluster: use --name; or, only if that cluster has ended, stop its replica and move this file, %s and %s away",
 		      j->conf, j->key, j->state);
+}
+
+/* Return the serial of the member that has @key in the cluster file @path, or 0. */
+static u32 serial_in(const char *path, const u8 key[32], u32 *serials)
+{
+	const struct pbft_node *owner;
+	struct pbft_cluster *c;
+	u32 serial;
+
+	if (pbft_cluster_open(&c, path, NULL, 0))
+		return 0;
+	owner = bundle_key_owner(c, key);
+	serial = owner ? owner->serial : 0;
+	*serials = min(*serials, c->serials);
+	pbft_cluster_close(c);
+	return serial;
+}
+
+/*
+ * Is @key a later key of the member that the bundle is for? Each epoch replaces it, and the daemon
+ * keeps that epoch's cluster file. If that is lost or lags, it suffices that a daemon has run here,
+ * and that the bundle's member was invited before these files were installed.
+ */
+static bool is_later_key(const struct join *j, const u8 key[32])
+{
+	const struct pbft_node *invited = bundle_key_owner(&j->b.cluster, j->b.key);
+	u32 serials = U32_MAX;
+	const u32 serial = serial_in(in_state(j, "db/" PBFT_MEMBERS_DIR "/cluster.conf").s, key, &serials) ?:
+			   serial_in(j->conf, key, &serials);
+
+	if (!invited || serial)
+		return invited && serial == invited->serial;
+	return invited->serial <= serials && exists(in_state(j, "journal").s);
 }
 
 /*
@@ -183,17 +215,18 @@ static int check_key(struct join *j)
 
 	if (client && !bundle_key_owner(&j->b.cluster, j->b.key))
 		return failed(j->cmd, "the key in this bundle was rotated or revoked: ask for a new bundle");
-	if (!exists(j->key) || (j->b.role == BUNDLE_VOTER && j->later_epoch))
+	if (!exists(j->key))
 		return 0;
 	if ((client ? load_client_key : load_key)(j->cmd, key, public_key, j->key))
 		return EXIT_FAILED;
-	same = !memcmp(key, j->b.key, sizeof(key));
+	same = !memcmp(key, j->b.key, sizeof(key)) || (!client && is_later_key(j, key));
 	j->renews_key = client && j->outdated && !bundle_key_owner(&j->b.cluster, key);
 	explicit_bzero(key, sizeof(key));
 	if (same || j->renews_key)
 		return 0;
-	return failed(j->cmd, "%s has another key than the bundle: this machine has joined before; move its files away, or use %s",
-		      j->key, client ? "--dir, or --client NAME for a further key" : "--name");
+	return failed(j->cmd, "%s has another key than the bundle: this machine has joined before with another bundle; %s",
+		      j->key, client ? "use --dir, or --client NAME for a further key" :
+		      "use that one, or --name for a further replica. Remove its files only if pbftctl members no longer lists it as a voter");
 }
 
 /* With --restore, accept an existing database only if it was restored from the same snapshot. */
@@ -216,7 +249,7 @@ static int check_database(const struct join *j)
 		return rc;
 	hex_text(id, origin.snapshot.b, PBFT_DIGEST_LEN);
 	if (strcmp(id, j->b.snapshot))
-		return failed(j->cmd, "%s was not restored from snapshot %.8s: move it away", db.dir,
+		return failed(j->cmd, "%s was not restored from snapshot %.8s: use --name or --dir; move it away only if its cluster has ended", db.dir,
 			      j->b.snapshot);
 	print_warning("the database is restored already, and stays as it is");
 	return 0;
