@@ -16,7 +16,8 @@
 /* Both are in multiples of Timeout, which bounds the wait for a replaced primary. */
 #define PORT_AFTER	5
 #define ABANDON_AFTER	10
-#define IGNORED_MAX	3	/* retransmissions in a row, so that loss or one outage is no reason */
+#define IGNORED_MAX	5	/* retransmissions in a row, so that loss or one outage is no reason */
+#define SMALL_REQUEST	400	/* with its MACs, this fits the 576 bytes that every path carries */
 
 void pbft_client_check_port(struct pbft_client *c, u64 now)
 {
@@ -79,18 +80,34 @@ static void abandon_session(struct pbft_client *c, u64 now)
 		pbft_client_new_session(c, now);
 }
 
-bool pbft_client_check_session(struct pbft_client *c, u64 executed, u64 now)
+/* May the path have lost the request in @s for its size, and do others wait behind it? */
+static bool may_block(const struct pbft_client *c, const struct slot *s)
+{
+	u64 answered = 0;
+
+	for (u32 i = 0; i < c->n; i++)
+		answered |= (u64)s->votes[i].given << i;
+	return s->msg.len > SMALL_REQUEST && c->next_t > s->t + 1 &&
+	       !pbft_has_survivor(&c->voters, answered);
+}
+
+bool pbft_client_check_session(struct pbft_client *c, u64 executed, bool skipped, u64 now)
 {
 	struct slot *s = slot_of(c, c->oldest);
 
+	if (!skipped && !may_block(c, s))
+		return false;
 	if (!s->executed || executed <= s->executed) {
 		s->ignored = 0;
+		s->skipped = false;
 		s->ignored_since = now;
 	}
 	s->executed = executed;
+	s->skipped |= skipped;
 	if (++s->ignored <= IGNORED_MAX ||
 	    now - s->ignored_since < ABANDON_AFTER * c->cluster->cfg.t_base)
 		return false;
+	c->stats.reverted += s->skipped;
 	abandon_session(c, now);
 	return true;
 }

@@ -311,7 +311,8 @@ static void out_of_order(struct pbft_client *c, struct slot *s, u64 seq, u64 now
 	u32 i;
 
 	c->stats.out_of_order++;
-	if (seq > slot_of(c, c->oldest)->executed && pbft_client_check_session(c, seq, now))
+	if (seq > slot_of(c, c->oldest)->executed &&
+	    pbft_client_check_session(c, seq, s->t == c->oldest, now))
 		return;
 	c->resent_at = now;
 	s->out_of_order = seq;

@@ -103,6 +103,7 @@ struct slot {
 	/* What had executed at the last retransmission; since when, and how often, that has risen. */
 	u64 executed, ignored_since;
 	u32 ignored;
+	bool skipped;		/* meanwhile the replicas have lacked its predecessor */
 	/* The replica that is to send the full result, or PBFT_REPLIER_ALL. */
 	u8 replier;
 	/* The encoded REQUEST. msg.len covers its header and body, but not the MACs. */

@@ -222,7 +222,8 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 	} else {
 		const u64 executed = pbft_client_reported_by_quorum(c, offsetof(struct pbft_report, executed));
 
-		if (s->t == c->oldest && !s->resend_early_at && pbft_client_check_session(c, executed, now))
+		if (s->t == c->oldest && !s->resend_early_at &&
+		    pbft_client_check_session(c, executed, false, now))
 			return;
 		back_off(c, now);
 		pbft_client_query_health(c, s, now);

@@ -76,16 +76,14 @@ static int bind_to(const union address *a, socklen_t len, char *err, size_t errl
 		   const char *where)
 {
 	const int fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	int rc;
 
 	if (fd >= 0 && (a->any.sa_family == AF_UNIX || set_tcp_options(fd)) &&
 	    !bind(fd, &a->any, len) && !listen(fd, SOMAXCONN))
 		return fd;
-	rc = -errno;
-	snprintf(err, errlen, "%s: %s", where, strerror(-rc));
+	snprintf(err, errlen, "%s: %s", where, strerror(errno));
 	if (fd >= 0)
 		close(fd);
-	return rc;
+	return -1;
 }
 
 int listen_on(const char *where, u16 default_port, const char *remote_refusal, char *err,
@@ -101,12 +99,12 @@ int listen_on(const char *where, u16 default_port, const char *remote_refusal, c
 			snprintf(err, errlen, "%s is reachable from other machines: %s", where, remote_refusal);
 		else
 			return bind_to(&a, sizeof(a.storage), err, errlen, where);
-		return -EINVAL;
+		return -1;
 	}
 	if (strlen(where) >= sizeof(a.un.sun_path)) {
 		snprintf(err, errlen, "%s: the path of a socket must be shorter than %zu bytes", where,
 			 sizeof(a.un.sun_path));
-		return -EINVAL;
+		return -1;
 	}
 	strcpy(a.un.sun_path, where);
 	if (is_stale_socket(&a, len))

@@ -64,7 +64,6 @@ struct runtime {
 	struct pbft_cluster *cluster;
 	struct pbft_client *client;
 	int epoll, signals;
-	bool may_pass;		/* runtime_open() has failed for a reason that a restart may not meet */
 	u64 stop_by;		/* after SIGTERM or SIGINT, when to give up open requests; else 0 */
 	int listeners[LISTEN_MAX + 1], n_listeners;	/* those of @where, then that of @metrics */
 	u32 conns_max;

@@ -121,7 +121,7 @@ struct gateway {
 	s64 revision;			/* latest revision that the cluster has reported */
 	u64 answered_at, probed_at;
 	u64 ordered_at;			/* when /health last saw an operation ordered */
-	u64 abandoned;			/* that statistic of @client when we last looked */
+	u64 reverted, too_large;	/* the sessions that @client has given up, by cause */
 	u64 size, limit, limit_due;	/* of the store, in bytes; when to ask for the limit */
 	bool probing, no_leader, wrong_service, revoked;
 	bool full;			/* the cluster says that its store is full */

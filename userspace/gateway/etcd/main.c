@@ -6,7 +6,6 @@
 #include "gateway.h"
 #include "gateway/common/startup.h"
 #include "lib/cli/cli.h"
-#include "lib/config/cluster.h"
 
 #define TICK	(100 * NSEC_PER_MSEC)
 #define HOUR	(3600ull * NSEC_PER_SEC)
@@ -143,7 +142,7 @@ static int serve(struct gateway *g, struct runtime *rt)
 	pbft_mvcc_set_memory_limit(g->mvcc, RESPONSE_MAX);
 	g->client = rt->client;
 	g->id = rt->login.id;
-	g->cluster_id = rt->cluster->cfg.cluster;
+	g->cluster_id = pbft_cluster_id(rt->cluster);
 	g->timeout = rt->timeout;
 	g->epoll = rt->epoll;
 	g->conns_max = rt->conns_max;
@@ -186,8 +185,6 @@ int main(int argc, char **argv)
 	gateway_init(g);
 	if (open_tls(g) && runtime_open(&rt, g->tls ? NULL : needs_tls))
 		ret = serve(g, &rt);
-	else if (rt.may_pass)
-		ret = EXIT_CLUSTER;
 	runtime_close(&rt);
 	tls_close(g->tls);
 	return ret;

@@ -163,10 +163,13 @@ static void notice_new_session(struct gateway *g)
 	struct pbft_client_stats stats = { 0 };
 
 	pbft_client_stats(g->client, &stats);
-	if (g->abandoned == stats.abandoned)
+	if (g->too_large != stats.abandoned - stats.reverted)
+		report_error("the cluster works, but a large request does not reach it, so the gateway has given that up; if the path loses large datagrams, lower Mtu");
+	g->too_large = stats.abandoned - stats.reverted;
+	if (g->reverted == stats.reverted)
 		return;
-	g->abandoned = stats.abandoned;
-	report_error("the cluster works, but has ignored a request, so the gateway begins a new session and ends its watches; either the path loses large datagrams (see Mtu), or the replicas went back to a copy");
+	g->reverted = stats.reverted;
+	report_error("the replicas have gone back to an earlier state, so the gateway begins a new session and ends its watches");
 	g->revision = 0;
 	g->compacted = 0;
 	memset(g->samples, 0, sizeof(g->samples));

@@ -260,8 +260,8 @@ struct pbft_client_stats {
 	uint64_t replies, replies_bad;
 	uint64_t view;			/* the view that f + 1 replicas report having reached */
 	uint64_t rtt;			/* smoothed round-trip time in ns; 0: not measured yet */
-	/* Sessions in which a request was ignored. After each, the cluster may have an older state. */
-	uint64_t abandoned;
+	uint64_t abandoned;		/* sessions that were given up for an ignored request */
+	uint64_t reverted;		/* of those, how many because the cluster has an older state */
 };
 
 struct pbft_transport_stats {

@@ -49,6 +49,9 @@ typedef void (*pbft_save_fn)(int err, const char *message);
  */
 void pbft_cluster_on_save(struct pbft_cluster *cluster, pbft_save_fn fn);
 
+/* The value of Id in [Cluster]. */
+uint64_t pbft_cluster_id(const struct pbft_cluster *cluster);
+
 /* The number of replicas, and how many of them, in any combination, may be faulty at a time. */
 uint32_t pbft_cluster_replicas(const struct pbft_cluster *cluster);
 uint32_t pbft_cluster_faults(const struct pbft_cluster *cluster);

@@ -65,6 +65,11 @@ u32 pbft_cluster_replicas(const struct pbft_cluster *cluster)
 	return cluster ? cluster->n_replicas : 0;
 }
 
+u64 pbft_cluster_id(const struct pbft_cluster *cluster)
+{
+	return cluster ? cluster->cfg.cluster : 0;
+}
+
 u32 pbft_cluster_faults(const struct pbft_cluster *cluster)
 {
 	const struct pbft_voters *v = cluster ? PBFT_VOTERS(&cluster->cfg) : NULL;

@@ -63,7 +63,7 @@ struct pbft_mvcc {
 	u64 timer_at;		/* lower bound on the expiry times of the timers in @tasks */
 	int called;		/* number of user callbacks that have run during this poll */
 	bool polling, closing;
-	u64 abandoned;		/* that statistic of @client when we last looked */
+	u64 reverted;		/* that statistic of @client when we last looked */
 	u64 revision;		/* the highest revision that any result has reported */
 
 	struct mvcc_call *uploading[MVCC_UPLOADS];

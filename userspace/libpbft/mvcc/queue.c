@@ -365,7 +365,7 @@ static void send_next(struct pbft_mvcc *m, enum mvcc_mode way)
 
 static u64 own_deadline(const struct pbft_mvcc *m)
 {
-	if (m->abandoned != m->client->stats.abandoned)
+	if (m->reverted != m->client->stats.reverted)
 		return 0;
 	for (u32 way = 0; way < MVCC_MODES; way++)
 		if (can_send(m, way))
@@ -384,8 +384,8 @@ u64 pbft_mvcc_deadline(const struct pbft_mvcc *m)
 
 static void run(struct pbft_mvcc *m)
 {
-	if (m->abandoned != m->client->stats.abandoned) {
-		m->abandoned = m->client->stats.abandoned;
+	if (m->reverted != m->client->stats.reverted) {
+		m->reverted = m->client->stats.reverted;
 		m->revision = 0;
 		if (m->watches)
 			mvcc_watches_end(m->watches);
@@ -438,7 +438,7 @@ int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client)
 	if (!m)
 		return -ENOMEM;
 	*m = (struct pbft_mvcc){ .client = client, .memory_limit = SIZE_MAX, .timer_at = U64_MAX };
-	m->abandoned = client->stats.abandoned;
+	m->reverted = client->stats.reverted;
 	for (u32 way = 0; way < MVCC_MODES; way++)
 		INIT_LIST_HEAD(&m->queue[way]);
 	INIT_LIST_HEAD(&m->sent);

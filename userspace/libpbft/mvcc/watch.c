@@ -50,7 +50,8 @@ bool mvcc_watch_notify(struct pbft_mvcc_watch *w, int err, const struct pbft_mvc
 	struct pbft_mvcc_update compacted;
 
 	/* Whichever error an abandoned session causes first, the program must list again. */
-	if (err && w->cursor.next && (w->interrupted || m->abandoned != m->client->stats.abandoned)) {
+	if (err && w->cursor.next &&
+	    (err == -ETIMEDOUT || w->interrupted || m->reverted != m->client->stats.reverted)) {
 		err = PBFT_MVCC_COMPACTED;
 		compacted = (struct pbft_mvcc_update){ .revision = u->revision, .compacted = w->cursor.next };
 		u = &compacted;
