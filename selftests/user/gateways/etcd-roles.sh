@@ -20,7 +20,7 @@ check "its log names the role and the permission" logs patroni 'Range is refused
 check_is "in JSON the status is 403" \
 	"$(get -o out -w '%{http_code}' -d '{"key":"YQ=="}' "http://$patroni/v3/kv/put")" 403
 check "it cannot compact" denied "$patroni" compact 2
-check "its log says that its own compaction has no effect" logs patroni 'use pbftd --retain'
+check "its log says that its own compaction has no effect" logs patroni 'use the cluster.s setting Retain'
 check "it is healthy" within 120 get -f -o out "http://$patroni/health"
 for command in 'endpoint health' 'endpoint status' 'alarm list' 'lock /service/demo/lock true'; do
 	# shellcheck disable=SC2086 # words

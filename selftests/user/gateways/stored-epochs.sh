@@ -14,9 +14,9 @@ unit()
 	file=$USER_TEST/scripts/packaging/systemd/$1.service
 	mkdir -p "state/$(sed -n 's/^StateDirectory=//p' "$file")"
 	line=$(sed -e :a -e '/\\$/{N;s/\\\n//;ba}' "$file" |
-		sed -n "s|^ExecStart=@BINDIR@/||; T; s|%d|app|g; s|%S|state|g; p")
+		sed -n "s|^ExecStart=@BINDIR@/||; T; s|%S|state|g; p")
 	: >"log.$1"
-	OPTIONS="-l $dir/$1.socket" sh -c "exec $line" >"log.$1" 2>&1 &
+	CREDENTIALS_DIRECTORY=app OPTIONS="-l $dir/$1.socket" sh -c "exec $line" >"log.$1" 2>&1 &
 	echo $! >"pid.$1"
 	pids="$pids $!"
 	logs "$1" listening || bail "$1 does not start: $(tail -n 1 "log.$1")"

@@ -124,7 +124,6 @@ static bool add_listener(struct runtime *rt, const char *where, u16 port, const 
 
 	*listener = listen_on(where, port, remote_refusal, err, sizeof(err));
 	if (*listener < 0) {
-		rt->may_pass = *listener == -EADDRNOTAVAIL || *listener == -EADDRINUSE;
 		report_error("%s", err);
 		return false;
 	}

@@ -90,8 +90,6 @@ int main(int argc, char **argv)
 		f.epoll = rt.epoll;
 		f.conns_max = rt.conns_max;
 		ret = loop(&f, &rt);
-	} else if (rt.may_pass) {
-		ret = EXIT_CLUSTER;
 	}
 	/*
 	 * Close the cluster client first, because that runs the callbacks of its outstanding
