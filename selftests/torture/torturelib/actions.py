@@ -52,10 +52,7 @@ def add_client(monitor: Monitor, number: int, key: str) -> None:
     change(monitor, lambda _: None if public in Path(CONF).read_text() else steps)
 
 
-def _replace(monitor: Monitor, old: Machine) -> None:
-    """Replace the voter by a new machine as setup.rst says, and switch the old one off."""
-    cluster = monitor.cluster
-    new = cluster.new_machine(like=old)
+def _invite(monitor: Monitor, new: Machine, old: Machine) -> None:
     monitor.log(f"{new} is invited to replace {old}")
 
     def invited() -> bool:
@@ -66,13 +63,27 @@ def _replace(monitor: Monitor, old: Machine) -> None:
         return not status
 
     monitor.wait(f"the invitation of {new}", invited)
-    new.join(cluster.bundle(new))
+    new.join(monitor.cluster.bundle(new))
     new.start()
+
+
+def _replace(monitor: Monitor, old: Machine) -> None:
+    """Replace the voter by a new machine as setup.rst says, and switch the old one off."""
+    new = monitor.cluster.new_machine(like=old)
+    _invite(monitor, new, old)
     monitor.wait(f"{new} to become a voter", lambda: new in monitor.members().voters, 0.3)
-    old.retired = True
-    old.kill()
-    old.wipe(database=False, journal=True)
+    old.retire()
     monitor.log(f"{new} has replaced {old}")
+
+
+def _reinstall(monitor: Monitor, machine: Machine) -> None:
+    """Let a voter that has lost its disk return at its own endpoint."""
+    epoch = monitor.members().epoch
+    machine.kill()
+    _invite(monitor, machine, machine)
+    monitor.wait(f"{machine} to return", lambda: monitor.members().epoch > epoch
+                 and machine.status().get("state") == "up", 0.3)
+    monitor.log(f"{machine} has returned at its own endpoint")
 
 
 def invite(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
@@ -80,7 +91,10 @@ def invite(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None
     voters = monitor.members().voters
     faulty = [machine for machine in voters if machine in impaired]
     for old in faulty or rng.sample(voters, rng.choice((1, 1, len(voters)))):
-        _replace(monitor, old)
+        if (not faulty or not old.running) and rng.random() < 0.4:
+            _reinstall(monitor, old)
+        else:
+            _replace(monitor, old)
         monitor.settle()
 
 
@@ -229,7 +243,7 @@ def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     if database and journal and INIT in monitor.cluster.plan:
         # A machine that has lost its disk joins again, which works only in the first epoch.
         if monitor.cluster.members.epoch > 1:
-            _replace(monitor, victim)
+            _reinstall(monitor, victim)
             return
         victim.join(monitor.cluster.bundle(victim))
     else:

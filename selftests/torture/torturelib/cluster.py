@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from .common import BUILD, HELPERS, PROGRAMS, Failure
+from .common import BUILD, HELPERS, PORT, PROGRAMS, Failure
 from .machine import Machine
 from .network import Network
 from .plan import INIT, Plan
@@ -50,6 +50,9 @@ class Cluster:
 
     def __init__(self, plan: Plan, old_release: Optional[Path], kernel: bool) -> None:
         self.plan = plan
+        self._slow = kernel
+        self._clock_offset = 0
+        self.time_lead = 0      # the most that all clocks have ever been ahead, in seconds
         rng = plan.random("cluster")
         voters = len(plan.weights)
         self.machines = [Machine(i, plan.random(f"machine {i}"))
@@ -66,7 +69,7 @@ class Cluster:
                 machine.in_kernel = True
         self.map_size = rng.choice(FULL_SIZES[:2]) if "full-store" in plan else 64 << 10
         if INIT in plan:
-            self._init(slow=kernel)
+            self._found(self._released if self.upgrades else PROGRAMS)
         else:
             for machine in self.machines:
                 self.choose_options(machine, rng)
@@ -76,17 +79,19 @@ class Cluster:
         self.members = Members(1, settings["faults"], self.machines[:voters], [],
                                dict(zip(self.machines, plan.weights)))
 
-    def _init(self, slow: bool) -> None:
-        """Set the cluster up as users do. All its clients share the key that init makes."""
-        programs = self._released if self.upgrades else PROGRAMS
-        output_of("init", *(machine.address for machine in self.machines),
-                  *(f"--set={key}={value}" for key, value in SLOW.items() if slow),
+    def _init(self, machines: list[Machine], programs: Path, *options: str) -> None:
+        output_of("init", *(machine.address for machine in machines), *options,
+                  *(f"--set={key}={value}" for key, value in SLOW.items() if self._slow),
                   programs=programs)
+        shutil.copy(BUNDLES / CONF, CONF)
+        shutil.copy(BUNDLES / "admin.key", "admin.key")
+
+    def _found(self, programs: Path) -> None:
+        """Set the cluster up as users do. All its clients share the key that init makes."""
+        self._init(self.machines, programs)
         for machine in self.machines:
             machine.programs = programs
             machine.join(self.bundle(machine))
-        shutil.copy(BUNDLES / CONF, CONF)
-        shutil.copy(BUNDLES / "admin.key", "admin.key")
         Path("keys").mkdir()
         for client in range(ADMIN_CLIENT, JOB_CLIENT):
             shutil.copy(BUNDLES / "client.key", f"keys/client-{client}.key")
@@ -99,7 +104,26 @@ class Cluster:
         number = len(self.machines)
         self.machines.append(Machine(number, self.plan.random(f"machine {number}")))
         self.machines[-1].in_kernel = like.in_kernel
+        self.machines[-1].injector.clock_offset = self._clock_offset
         return self.machines[-1]
+
+    def step_clocks(self, offset: int) -> None:
+        self._clock_offset, self.time_lead = offset, max(offset, self.time_lead)
+        for machine in self.machines:
+            machine.injector.clock_offset = offset
+
+    def restore(self, snapshot: str) -> None:
+        """End this cluster, and start one of new machines from the snapshot, as backup.rst says."""
+        old = self.members.voters
+        for machine in self.machines:
+            machine.retire()
+        voters = [self.new_machine(like=machine) for machine in old]
+        shutil.rmtree(BUNDLES)
+        self._init(voters, PROGRAMS, "--from", snapshot)
+        for machine in voters:
+            machine.join(self.bundle(machine), "--restore", snapshot)
+            machine.start()
+        self.members = Members(1, self.members.faults, voters, [], dict.fromkeys(voters, 1))
 
     def starts(self) -> int:
         return sum(machine.starts for machine in self.machines)
@@ -150,7 +174,9 @@ class Cluster:
     def set_members(self, answer: dict[str, Any]) -> None:
         """Update self.members from the output of pbftctl members --json."""
         at = {machine.endpoint: machine for machine in self.machines}
-        listed = sorted(answer["members"], key=lambda member: int(member["id"]))
+        # A machine that returns at its own endpoint stands by at a spare port, where nothing runs.
+        listed = sorted((m for m in answer["members"] if m["endpoint"].endswith(f":{PORT}")),
+                        key=lambda member: int(member["id"]))
         # A voter that its peers have reported has the role "missing", but still counts as a voter.
         self.members = Members(answer["epoch"], answer["faults"],
                                [at[m["endpoint"]] for m in listed if m["role"] != "standby"],

@@ -70,12 +70,13 @@ class Faults:
     def heal(self) -> None:
         self.monitor.log("the faults end")
         self.cluster.network.heal()
+        self.cluster.step_clocks(0)
         if time.monotonic() - self._began > OLD_RELEASE_ABSENCE:
             for machine in self.impaired:
                 machine.byzantine |= machine.programs != PROGRAMS
         for machine in self.cluster.machines:
             control = machine.injector
-            control.clock_offset = control.disk_rate = control.alloc_rate = control.stale_rate = 0
+            control.disk_rate = control.alloc_rate = control.stale_rate = 0
             control.delay()
         for undo in self._undo:
             undo()
@@ -94,7 +95,7 @@ class Faults:
         self.unreachable.add(machine)
         if machine.running:
             machine.kill()
-            self._undo.append(machine.start)
+            self._undo.append(lambda: None if machine.running else machine.start())
 
     def kill(self) -> None:
         self._crash(self._victim("killed"))
@@ -137,6 +138,15 @@ class Faults:
         self.monitor.log(f"{share:.0%} of all packets are lost")
         hosts = [CLIENT_HOST, *(machine.host for machine in self.cluster.machines)]
         self.cluster.network.add_loss([(a, b) for a in hosts for b in hosts if a != b], share)
+
+    def all_clocks(self) -> None:
+        if any(machine.in_kernel for machine in self.cluster.machines):
+            self.exercised.discard("all-clocks")    # the test cannot step a kernel replica's clock
+            return
+        actions.await_version(self.monitor)
+        offset = self.rng.choice((-YEAR, -3600, 3600, YEAR))
+        self.monitor.log(f"all clocks are off by {offset} s")
+        self.cluster.step_clocks(offset)
 
     def clock(self) -> None:
         offset = self.rng.choice((-1, 1)) * self.rng.choice((2, 3600, YEAR))

@@ -39,6 +39,7 @@ class Machine:
         self.retired = False        # another machine has replaced it, so it never starts again
         self.starts = 0
         self._command: list[str] = []           # the arguments that pbftctl join has printed
+        self._join_with: list[str] = []
         self._rng = rng
         self._process: Optional[subprocess.Popen[bytes]] = None
         self._started = 0.0
@@ -52,11 +53,14 @@ class Machine:
     def running(self) -> bool:
         return self._process is not None
 
-    def join(self, bundle: Path) -> None:
+    def join(self, bundle: Path, *options: str) -> None:
         """Install the bundle in a directory of the machine's own, in place of all earlier files."""
-        home = Path(self.name)
-        shutil.rmtree(home, ignore_errors=True)
-        done = self._pbftctl("join", str(bundle), "--dir", self.name, "--name", self.name,
+        shutil.rmtree(self.name, ignore_errors=True)
+        self._join_with = [str(shutil.copy(bundle, f"{self}.bundle")), *options]
+        self._join()
+
+    def _join(self) -> None:
+        done = self._pbftctl("join", *self._join_with, "--dir", self.name, "--name", self.name,
                              *([] if self.in_kernel else ["--userspace"]))
         if done.returncode:
             raise Failure(f"{self} cannot join: {done.stderr.decode(errors='replace').strip()}")
@@ -74,6 +78,9 @@ class Machine:
     def start(self, genesis: bool = False) -> None:
         if self.retired:
             return
+        # A container's entry point, or a tool for configuration management, joins at each start.
+        if self._join_with and self.programs == PROGRAMS and self._rng.random() < 0.5:
+            self._join()
         self.starts += 1
         self.injector.seed = self._rng.getrandbits(63)
         self.spawn([str(HELPERS / self.forger if self.forger else self.programs / "pbftd"),
@@ -121,6 +128,11 @@ class Machine:
             self._process = None
         if self.in_kernel:
             self._pbftctl("del", self.name)
+
+    def retire(self) -> None:
+        self.retired = True
+        self.kill()
+        self.wipe(database=False, journal=True)
 
     def wipe(self, database: bool, journal: bool) -> None:
         if database:

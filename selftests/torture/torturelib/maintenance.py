@@ -74,6 +74,13 @@ def _check_restore(snapshot_id: str) -> None:
         raise Failure(f"snapshot {restored} was restored as {again}")
 
 
+def save(monitor: Monitor, machine: Machine, path: str) -> None:
+    status, text = monitor.run_pbftctl("snapshot", "save", _name(machine), path, "--db",
+                                       str(machine.db), "--timeout", "100")
+    if status:
+        raise Failure(f"the snapshot of {machine} has failed: {text}")
+
+
 def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     """Save a voter's snapshot, compare its digest with the captured CHECKPOINTs, and restore it."""
     voters = [m for m in monitor.members().voters if m not in impaired and not m.byzantine]

@@ -21,6 +21,7 @@ class Monitor:
         self.digests = Digests()
         self.patience = patience
         self._checks = 0
+        self._ended: set[int] = set()       # the hosts of clusters before a restore
 
     def log(self, text: str) -> None:
         with open("events.log", "a", encoding="utf-8") as file:
@@ -29,7 +30,7 @@ class Monitor:
     def check(self) -> None:
         machines = {machine.host: machine for machine in self.cluster.machines}
         for host, epoch, seq, digest, state in self.cluster.network.checkpoints():
-            if host in machines and not machines[host].byzantine:
+            if host in machines and not machines[host].byzantine and host not in self._ended:
                 self.digests.add(machines[host].name, epoch, seq, digest, state)
         for machine in self.cluster.machines:
             machine.supervise()
@@ -39,6 +40,11 @@ class Monitor:
         for workload in self.workloads:
             if workload.failure:
                 raise Failure(f"{workload.name}: {workload.failure}") from workload.failure
+
+    def forget_checkpoints(self) -> None:
+        """Call this for a restored cluster, which counts its epochs and batches anew."""
+        self.digests = Digests()
+        self._ended = {machine.host for machine in self.cluster.machines if machine.retired}
 
     def sleep(self, seconds: float) -> None:
         for _ in range(round(seconds / TICK)):
@@ -117,7 +123,7 @@ class Monitor:
                 or not self.digests.confirms(machine.name, status["checkpoint"],
                                              status["checkpoint_digest"])):
             return False
-        check_agreed_time(status["time"], CLOCK_SKEW)
+        check_agreed_time(status["time"] - self.cluster.time_lead * 10**9, CLOCK_SKEW)
         return True
 
     def _restart_failed_journals(self) -> None:

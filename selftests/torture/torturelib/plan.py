@@ -16,9 +16,9 @@ OPTIONS = {
 # An episode injects one or two FAULTS, and may perform one of the ACTIONS while they last. The
 # numbers are relative frequencies.
 FAULTS = {
-    "kill": 4, "pause": 2, "partition": 2, "loss": 2, "clock": 2, "disk-full": 2, "disk-error": 2,
-    "allocation": 2, "blackout": 2, "wrong-results": 3, "slow-disk": 2, "slow-proposer": 2,
-    "faulty-client": 3,
+    "all-clocks": 3, "kill": 4, "pause": 2, "partition": 2, "loss": 2, "clock": 2, "disk-full": 2,
+    "disk-error": 2, "allocation": 2, "blackout": 2, "wrong-results": 3, "slow-disk": 2,
+    "slow-proposer": 2, "faulty-client": 3,
 }
 ACTIONS = {"local-options": 3, "membership": 3, "wipe": 2, "hand-over": 2, "snapshot": 2,
            "migration": 3, "rolling-restart": 2, "cut-off": 2, "invite": 1}
@@ -31,14 +31,15 @@ INIT = "init"
 DEFAULTS = {"mvcc", "byzantine", "read-only", "encrypt", "state-format-2", "administrators",
             "shared-key"}
 # The probabilities of the features that only such a cluster has. "roles" includes long keys.
-INIT_OPTIONS = {"roles": 0.7, "upgrade": 0.4, "large-deletion": 0.4}
+INIT_OPTIONS = {"roles": 0.7, "upgrade": 0.4, "large-deletion": 0.4, "restore": 0.4}
 # In a last episode of this action, a replica catches up while a peer lies about the changes.
 LYING_PEER = "lying-peer"
 FEATURES = (INIT, *SERVICES, *MODELS, *OPTIONS, *INIT_OPTIONS, *FAULTS, *ACTIONS, EVIL,
             LYING_PEER)
 
 REQUIRES = {"replace-after": "administrators", "membership": "administrators", "cut-off": INIT,
-            "invite": INIT, LYING_PEER: "state-format-2", **dict.fromkeys(INIT_OPTIONS, INIT)}
+            "invite": INIT, "all-clocks": INIT, LYING_PEER: "state-format-2",
+            **dict.fromkeys(INIT_OPTIONS, INIT)}
 CONFLICTS = (
     SERVICES, MODELS,
     ("crash", "wrong-results"), ("crash", EVIL), ("crash", LYING_PEER),

@@ -4,8 +4,9 @@ import json
 from pathlib import Path
 from typing import Optional
 
-from . import actions, coordination, faults, tenant, workloads
+from . import actions, coordination, faults, maintenance, tenant, workloads
 from .checkers import History
+from .clients import RegisteredClient
 from .cluster import ADMIN_CLIENT, FAULTY_CLIENT, JOB_CLIENT, TENANT_CLIENT, Cluster
 from .common import HELPERS, Failure
 from .expiry import Expiry
@@ -126,6 +127,34 @@ class Run:
         monitor.check()
         self.history.check(Path("history"))
 
+    def _go_on_from_snapshot(self) -> None:
+        """Restore a snapshot on new machines. The history and the records continue there."""
+        monitor, rng = self.monitor, self.plan.random("restore")
+        source = rng.choice([m for m in monitor.members().voters if not m.byzantine])
+        monitor.settle()
+        maintenance.save(monitor, source, "backup")
+        records = next(w for w in monitor.workloads if isinstance(w, workloads.Records))
+        monitor.workloads.clear()
+        for _ in range(rng.choice((1, 2))):
+            before = self._new_revision()
+            monitor.log(f"the snapshot of {source} is restored after revision {before}")
+            self.cluster.restore("backup")
+            monitor.forget_checkpoints()
+            if (after := self._new_revision()) <= before:
+                raise Failure(f"a restore has turned revision {before} into {after}")
+        clients = workloads.create(self.plan, self.history)
+        next(w for w in clients if isinstance(w, workloads.Records)).continue_from(records)
+        self._add(*clients, Expiry(self.cluster, monitor.log))
+        monitor.settle()
+        faults.run(Episode(("kill",), "invite", rng.getrandbits(32)), monitor)
+        self.finish()
+
+    def _new_revision(self) -> int:
+        self.monitor.members()
+        with RegisteredClient(ADMIN_CLIENT, ADMIN_CLIENT, logged=False, timeout=600).pbft as client:
+            client.put("revision", b"")
+            return int(client.revision())
+
     def execute(self) -> set[str]:
         """Return the features that were exercised, or raise Failure."""
         exercised = set(self.plan.features)
@@ -139,6 +168,8 @@ class Run:
                 self._prepare(episode)
                 exercised |= faults.run(episode, self.monitor)
             self.finish()
+            if "restore" in self.plan:
+                self._go_on_from_snapshot()
         except Failure as failure:
             self._save_evidence(failure)
             raise

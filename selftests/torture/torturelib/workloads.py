@@ -4,6 +4,7 @@ import itertools
 import random
 import threading
 import time
+from collections.abc import Iterator
 from typing import Optional
 
 from .checkers import History, Ledger
@@ -119,8 +120,11 @@ class Records(Workload):
     def __init__(self, name: str, client: Client, plan: Plan) -> None:
         super().__init__(name, client, plan)
         self._ledger = Ledger()
-        self._keys = (f"record-{i}" for i in itertools.count())
+        self._keys: Iterator[str] = (f"record-{i}" for i in itertools.count())
         self._full = False
+
+    def continue_from(self, earlier: "Records") -> None:
+        self._ledger, self._keys = earlier._ledger, earlier._keys
 
     def pause(self) -> float:
         return 0 if self.may_be_full and not self.refused else super().pause()
