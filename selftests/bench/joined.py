@@ -20,14 +20,16 @@ class Joined(Servers):
     """Machine I has the directory mI and the log log-I. Four are set up, but not yet started."""
 
     def __init__(self, stack: ExitStack, parent: Path, init: Sequence[str] = (),
-                 programs: Path = BUILD / "bin", kernel: bool = False) -> None:
+                 programs: Path = BUILD / "bin", kernel: bool = False, retain: str = "") -> None:
         super().__init__(stack, parent)
         self.programs, self.kernel = programs, kernel
         self.conf = self.dir / "cluster/cluster.conf"
         # The last port is for a fifth machine.
         *self.ports, port = free_ports(6, socket.SOCK_STREAM)
         self.endpoint = f"127.0.0.1:{port}"
-        self.retain = ""        # replaces the retention time of join
+        # An earlier release has no setting Retain; its join passes --retain.
+        self._retain = retain if programs != BUILD / "bin" else ""
+        init = [*init, f"--set=Retain={retain}"] if retain and not self._retain else init
         self.daemon: Callable[[int], Path] = lambda i: programs / "pbftd"
         self.options: Callable[[int], list[str]] = lambda i: []
         self.environment: Callable[[int], dict[str, str]] = lambda i: {}
@@ -63,8 +65,8 @@ class Joined(Servers):
 
     def start(self, i: int) -> None:
         words = self._commands[i]
-        if self.retain:
-            words[words.index("--retain") + 1] = self.retain
+        if self._retain:
+            words[words.index("--retain") + 1] = self._retain
         self.spawn(f"log-{i}", self.daemon(i), *words, *self.options(i),
                    env={**os.environ, **self.environment(i)})
 

@@ -99,8 +99,7 @@ def measure(servers: Servers, endpoint: str, load: Load,
 
 def on_replicas(parent: Path, load: Load, programs: Path = BUILD / "bin") -> list[Round]:
     with ExitStack() as stack:
-        cluster = Joined(stack, parent, programs=programs)
-        cluster.retain = RETAIN
+        cluster = Joined(stack, parent, programs=programs, retain=RETAIN)
         cluster.start_all()
         cluster.start_gateway()
         rounds = measure(cluster, cluster.endpoint, load,

@@ -420,6 +420,8 @@ int main(void)
 	run("long keys", VERSION_4 | LONG_KEYS, steps / 2);
 	run("large deletions", VERSION_3 | VERSION_4 | DEFER, steps);
 	run("large deletions of long keys", VERSION_3 | VERSION_4 | DEFER | LONG_KEYS, steps / 2);
+	for (u32 i = 0; i < 20 && !steps_queued; i++)
+		run("large deletions until two overlap", VERSION_3 | VERSION_4 | DEFER, steps);
 	ok(steps_queued, "%u steps ran during a large deletion, %u of them during several",
 	   steps_deferred, steps_queued);
 	diag("%llu watches were ended by compaction", (unsigned long long)watches_compacted);

@@ -25,6 +25,8 @@ static struct voter {
 
 static const struct pbft_vote_kind *kind;
 static u32 votes;
+static u64 heartbeats;
+static bool outage;
 static u8 zeros[PBFT_MVCC_VALUE_MAX];
 
 static void start(u32 id, u64 seconds)
@@ -99,6 +101,8 @@ static void idle(u32 seconds)
 {
 	while (seconds--) {
 		direct_run(NSEC_PER_SEC);
+		direct.st->head.seq += !outage;
+		heartbeats += !outage;
 		for (u32 id = 0; id < VOTERS; id++) {
 			struct pbft_proposal *p = &voters[id].proposal;
 
@@ -151,10 +155,10 @@ static void keeps_an_hour(void)
 	ok(GET("key", .revision = 5) == PBFT_MVCC_COMPACTED, "an older revision is refused");
 	idle(HOUR + 300);
 	ok(!kept() && direct_records(MVCC_EVENT) == 3, "after an idle hour, the history is purged");
-	seq = direct.st->head.seq;
+	seq = direct.st->head.seq - heartbeats;
 	restart(HOUR);
 	idle(2 * HOUR);
-	ok(direct.st->head.seq == seq, "then the cluster stays idle, even after restarts");
+	ok(direct.st->head.seq - heartbeats == seq, "then the cluster stays idle, even after restarts");
 	end();
 }
 
@@ -223,6 +227,11 @@ static void restarts(void)
 		restart(HOUR);
 	}
 	ok(!votes, "the time of an outage does not count");
+	outage = true;
+	idle(2 * HOUR);
+	outage = false;
+	idle(10);
+	ok(!votes, "nor does it for daemons that survive the outage");
 	write_for(500);
 	ok(kept() <= HOUR + HOUR / 30, "daemons that restart often still compact");
 	damage_files();
@@ -312,9 +321,9 @@ static void emptied_at_once(u64 limit, u32 size)
 	begin(limit, 3, VOTERS);
 	keys = 1 + fill_with_keys(size);	/* begin() has put one */
 	idle(100);
-	seq = direct.st->head.seq;
+	seq = direct.st->head.seq - heartbeats;
 	idle(100);
-	ok(direct.st->head.seq == seq, "a store that %u live keys fill stays idle", keys);
+	ok(direct.st->head.seq - heartbeats == seq, "a store that %u live keys fill stays idle", keys);
 	pbft_mvcc_watch_open(&watch, direct.m, TEXT(""), all, 0, PBFT_MVCC_PREV_KV, updated, &w);
 	idle(1);
 	CALL(PBFT_MVCC_DELETE, .key = all, .end = all);
@@ -341,6 +350,26 @@ static void emptied_after_a_put(void)
 	end();
 }
 
+/* The end of the second lease begins with an event without a key, while the first is purged. */
+static void emptied_by_two_leases(void)
+{
+	u32 keys = 0;
+	char key[16];
+
+	begin(4 << 20, 4, VOTERS);
+	for (s64 lease = 1; lease <= 2; lease++)
+		CALL(PBFT_MVCC_GRANT, .lease = lease, .ttl = HOUR);
+	do
+		sprintf(key, "%u", keys++);
+	while (!CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, keys < 2000 ? 0 : 500 },
+		     .lease = keys < 2000 ? 1 : 2));
+	for (s64 lease = 1; lease <= 2; lease++)
+		CALL(PBFT_MVCC_REVOKE, .lease = lease);
+	idle(200);
+	ok(!put_large(1000000), "revoking two large leases frees a full store");
+	end();
+}
+
 int main(void)
 {
 	for (u32 i = 0; pbft_votes[i]; i++)
@@ -356,5 +385,6 @@ int main(void)
 	emptied_at_once(1 << 20, 20000);
 	emptied_at_once(4 << 20, 1);
 	emptied_after_a_put();
+	emptied_by_two_leases();
 	return done_testing();
 }

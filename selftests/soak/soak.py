@@ -62,8 +62,7 @@ class Soak:
     def __init__(self, stack: ExitStack, options: argparse.Namespace) -> None:
         self.options, self.began, self.tests, self.failures = options, time.monotonic(), 0, 0
         self.cluster = Joined(stack, options.dir, SLOW if options.kernel else [],
-                              kernel=options.kernel)
-        self.cluster.retain = f"{RETAIN}s"
+                              kernel=options.kernel, retain=f"{RETAIN}s")
         self.cluster.options = lambda i: ["--journal-size=32M"] * options.kernel
         self.running = {0, 1, 2, 3}
         self.samples: list[Sample] = []

@@ -13,11 +13,11 @@ roles() { pbftctl members | sed -n '/^role/,$p' | tr -s ' \n' ' '; }
 bad_step() { pattern=$1 && shift && exits 1 "$pattern" pbftctl change "$@"; }
 
 join_all --service mvcc
-check "a new cluster's voters keep an hour of history" grep -q -e '--retain 1h' command.0
+check "a new cluster's voters keep an hour of history" grep -qx 'Retain = 1h' m0/r.conf
 check "rules are signed like other changes" agree allow pg write /pg/ allow pg read '/a #é'
 check "invite registers a client with a role" ctl invite db1 --client --role pg
 check "join installs its bundle" ctl join cluster/db1.bundle --dir pg
-shown='role pg: client 1002 read /a%20%23%C3%A9 write /pg/ unrestricted:'
+shown='role pg: client 1002 (db1) read /a%20%23%C3%A9 write /pg/ unrestricted:'
 check_is "members shows the rules" "$(roles)" "$shown client 100 "
 ctl members --json
 check "and so does its JSON" python3 -c 'import json
@@ -57,12 +57,8 @@ check_is "and of no other" "$(cat err)" ''
 agree revoke 1003
 check_is "a revoked client loses its role" "$(roles)" "$shown client 100 "
 
-standby() { ctl invite "$(machine "$1")" && ctl join "$(bundle "$1")" --userspace --dir "m$1"; }
-standby 4
-check "a standby keeps an hour of history too" grep -q -e '--retain 1h' out
-sed -i '/--retain/d' cluster/clients.bundle
-standby 5
-check "but not in a cluster from an earlier init" grep -q -e '--service mvcc$' out
+ctl invite "$(machine 4)" && ctl join "$(bundle 4)" --userspace --dir m4
+check "a standby keeps an hour of history too" grep -qx 'Retain = 1h' m4/r.conf
 
 # ---- mistakes in steps
 check "a wildcard is refused" bad_step 'no wildcard' allow pg read '/x/*'
@@ -74,7 +70,7 @@ agree disallow pg /pg
 check "disallow must name a rule" grep -q 'no rule for exactly' err
 
 # ---- a new epoch, and a new cluster
-agree forget 4 forget 5 rekey || bail "no new epoch: $(cat err)"
+agree forget 4 rekey || bail "no new epoch: $(cat err)"
 check "the role holds in the next epoch" denied read get /a
 { votes 0 && ctl snapshot save "$(db 0)" saved; } || bail "no snapshot: $(cat err)"
 agree assign 1002 all

@@ -10,9 +10,8 @@
 has_version() { logs "$1" 'the cluster version is now '"${2:-4}"; }
 head_has() { pbftd --dump-head --db "$1" --service mvcc | grep -qx "$2"; }
 
-# run_with PROGRAMS I: start machine I with the daemon in this directory. An upgraded cluster
-# has no --retain.
-run_with() { sed -i "s|^[^ ]*pbftd|$1/pbftd|; s/ --retain[ =][^ ]*//" "command.$2" && run "$2"; }
+# run_with PROGRAMS I: start machine I with the daemon in this directory.
+run_with() { sed -i "s|^[^ ]*pbftd|$1/pbftd|" "command.$2" && run "$2"; }
 
 # restores FORMAT: restore the snapshot for a cluster of this state format
 restores()
@@ -44,7 +43,7 @@ ok $? "it opens one that was restored in state format 1"
 check "it finds the values there" has_value "$old" restored.1
 
 rm -r cluster app m0 m1 m2 m3
-init_cluster
+init_cluster --set Retain=unset
 for n in 0 1 2 3; do pbftctl join "$(bundle $n)" --userspace --dir m$n >command.$n; done
 for n in 0 1 2; do run $n; done
 run_with "$old" 3

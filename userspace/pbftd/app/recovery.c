@@ -14,6 +14,7 @@
 #include "lib/util/clock.h"
 #include "lib/log/log.h"
 #include "recovery.h"
+#include "store/format.h"
 #include "store/scrub.h"
 
 /* The pause between two steps of a proactive recovery, which leaves time to execute batches. */
@@ -221,15 +222,14 @@ void pbft_recovery_moved(struct pbft_recovery *r)
  * batch's timestamp. That timestamp does not advance in an idle cluster, because null batches carry
  * none. So use the local clock @wall once the timestamp has been unchanged for a quarter of a turn
  * (a slot, see recovery_schedule.h), unless @wall is behind it. All replicas saw the same last
- * batch, so they switch to their clocks at about the same moment. They also use their clocks while
- * the timestamp is far ahead, because it then stands still.
+ * batch, so they switch to their clocks at about the same moment.
  */
 static u64 schedule_time(struct pbft_recovery *r, u64 now, u64 wall)
 {
-	const u64 time = r->st->head.time;
+	const struct pbft_apply *a = r->st->apply;
+	const u64 time = a && a->version >= PBFT_VERSION_PROPOSED_TIME && a->time ? a->time :
+										   r->st->head.time;
 
-	if (time > wall + PBFT_TIME_LEAD_MAX)
-		return wall;
 	if (time != r->time || !r->time_at) {
 		r->time = time;
 		r->time_at = now;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Implements Retain and --retain: samples the service's revision, and votes to compact the history to the
- * sample of that age. The service counts the votes.
+ * Implements Retain and --retain: samples the service's revision, and votes to compact the history
+ * to the sample of that age. The service counts the votes.
  *
  * A sample ages only while this daemon executes batches, so neither a wrong wall clock nor an outage
- * shortens the history. A file carries the samples across restarts and epochs. It is never flushed and its
- * errors are ignored, because without it the history is only kept for longer.
+ * shortens the history. A file carries the samples across restarts and epochs. It is never flushed
+ * and its errors are ignored, because without it the history is only kept for longer.
  */
 #include <fcntl.h>
 #include <limits.h>
@@ -126,11 +126,18 @@ static u64 advance(struct sample s[SAMPLES], u64 elapsed, u64 revision, u64 time
 	return found;
 }
 
+static const struct pbft_cluster *cluster_of(const struct pbft_proposal *p)
+{
+	return p->st->members.now ?: p->st->opts.file;
+}
+
 /* Return the time for which the cluster has served since the last call. An idle one has heartbeats. */
 static u64 time_served(const struct pbft_proposal *p, u64 now)
 {
 	struct retention *r = p->state;
-	const u64 elapsed = min(now - r->aged_at, 2 * PERIOD + PAUSE_TIMEOUTS * p->backend->timeout);
+	const struct pbft_cluster *c = cluster_of(p);
+	const u64 usual = 2 * PERIOD + (c ? c->cfg.t_heartbeat : 0);
+	const u64 elapsed = min(now - r->aged_at, usual + PAUSE_TIMEOUTS * p->backend->timeout);
 
 	if (r->aged_seq == p->st->head.seq)
 		return 0;
@@ -142,10 +149,11 @@ static u64 time_served(const struct pbft_proposal *p, u64 now)
 /* The cluster's setting overrides the option. */
 static u64 time_to_keep(const struct pbft_proposal *p)
 {
-	const struct pbft_cluster *c = p->st->members.now ?: p->st->opts.file;
-	const u64 time = c && c->retain ? c->retain : p->task->d->o->retain;
+	const struct pbft_cluster *c = cluster_of(p);
 
-	return time == PBFT_RETAIN_FOREVER || !pbft_service_of(p->st)->retain ? 0 : time;
+	if (!pbft_service_of(p->st)->retain || (c && c->retain == PBFT_RETAIN_FOREVER))
+		return 0;
+	return c && c->retain ? c->retain : p->task->d->o->retain;
 }
 
 static void choose(struct pbft_proposal *p, const struct pbft_history *h, u64 now)
