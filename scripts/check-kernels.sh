@@ -3,9 +3,9 @@
 # check-kernels.sh [TEST...]: test the module on kernels other than the default one. With --versions,
 # only print their versions.
 #
-# Builds pbft.ko for the newest kernel series of the distribution's archive, with
-# W=1 and without a warning, and runs a short set of the functional tests in a VM
-# that boots it. KERNELS="VERSION..." names other kernels, whose headers are
+# Builds pbft.ko for the newest kernel that apt knows, and for the newest with
+# PREEMPT_RT, with W=1 and without a warning, and runs a short set of the functional
+# tests in a VM that boots it. KERNELS="VERSION..." names other kernels, whose headers are
 # installed. Prints TAP.
 
 set -u
@@ -16,15 +16,16 @@ log=$B/check/other-kernels
 . selftests/tap.sh
 mkdir -p "$log"
 
-# Print the kernel version on which the newest metapackage linux-headers-X.Y-cloud-amd64 depends.
-# The metapackage of the default kernel has no X.Y in its name, so it is not a candidate.
+# Print the highest version of each flavour on which a metapackage linux-headers-[X.Y-]FLAVOUR-amd64
+# depends. That includes backports, if apt has them as a source.
 newest()
 {
-	local meta
-	meta=$(apt-cache pkgnames linux-headers- 2>/dev/null |
-		grep -xE 'linux-headers-[0-9]+\.[0-9]+-cloud-amd64' | sort -V | tail -n 1)
-	[ -n "$meta" ] || return 1
-	apt-cache show "$meta" | sed -n 's/^Depends: linux-headers-\([^ ,]*\).*/\1/p' | head -n 1
+	local flavour
+	for flavour in cloud rt; do
+		apt-cache pkgnames linux-headers- 2>/dev/null |
+			grep -xE "linux-headers-([0-9]+\.[0-9]+-)?$flavour-amd64" | xargs -r apt-cache show |
+			sed -n 's/^Depends:.*linux-headers-\([^ ,]*\).*/\1/p' | sort -V | tail -n 1
+	done
 }
 
 # have_headers VERSION: succeed if the headers of this kernel are installed.

@@ -36,6 +36,9 @@ class Lateness:
     def restarted(self, voters: int) -> None:
         self._age -= RESTART * voters
 
+    def outage_ended(self, now: float) -> None:
+        self._excused_until = now + GRACE * self._timeout
+
     def new_epochs(self, count: int) -> None:
         self._age -= EPOCH * count
 
@@ -66,6 +69,11 @@ class Expiry(Workload):
         self._lateness = Lateness(cluster.timeout)
         self._conf = Path(client.files[0])
         self._lease = self._starts = self._epoch = 0
+
+    def after_restore(self) -> "Expiry":
+        """A restore is an outage for the snapshot's leases."""
+        self._lateness.outage_ended(time.monotonic())
+        return self
 
     def pause(self) -> float:
         return 2 * self.interval

@@ -144,7 +144,7 @@ class Run:
                 raise Failure(f"a restore has turned revision {before} into {after}")
         clients = workloads.create(self.plan, self.history)
         next(w for w in clients if isinstance(w, workloads.Records)).continue_from(records)
-        self._add(*clients, Expiry(self.cluster, monitor.log))
+        self._add(*clients, Expiry(self.cluster, monitor.log).after_restore())
         monitor.settle()
         faults.run(Episode(("kill",), "invite", rng.getrandbits(32)), monitor)
         self.finish()
