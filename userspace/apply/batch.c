@@ -14,6 +14,7 @@
 #include "recent.h"
 #include "store/format.h"
 #include "version.h"
+#include "wall_clock.h"
 
 /* ---- the buffer for a batch's results ------------------------------------- */
 
@@ -396,19 +397,24 @@ static int load_version(struct pbft_store *st)
 }
 
 /*
- * Return the time for everything in a batch that expires. After all clocks have been ahead, the
- * agreed time stands still until that date. The batch's own timestamp then takes its place, so this
- * time can fall. It is 0 for a null batch, which has no timestamp.
+ * Replace the agreed time in @head by the time for everything in its batch that expires
+ * (wall_clock.h). That can fall. It is 0 for a null batch, which has no timestamp.
  */
-static u64 batch_time(const struct pbft_store *st, const struct pbft_log_head *head, u32 count)
+static int set_batch_time(struct pbft_store *st, struct pbft_log_head *head, u32 count)
 {
 	const u64 proposed = st->apply->proposed_time;
+	union pbft_wall_clock w;
+	int err;
 
 	if (st->apply->version < PBFT_VERSION_PROPOSED_TIME)
-		return head->time;
-	if (!count)
 		return 0;
-	return proposed && proposed + PBFT_TIME_LEAD_MAX < head->time ? proposed : head->time;
+	head->time = count ? head->time : 0;
+	if (!proposed || head->time <= proposed + PBFT_TIME_LEAD_MAX)
+		return 0;
+	err = pbft_wall_clock_get(st, head->time, &w);
+	if (w.floor)
+		head->time = min(head->time, max(proposed, w.floor));
+	return err;
 }
 
 int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
@@ -426,8 +432,7 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 		return pbft_store_error(st, -EINVAL, "%s: batch %llu does not follow the last executed batch, %llu",
 					st->opts.dir, (unsigned long long)head->seq,
 					(unsigned long long)st->head.seq);
-	err = load_version(st);
-	timed.time = batch_time(st, head, count);
+	err = load_version(st) ?: set_batch_time(st, &timed, count);
 	if (count)
 		st->apply->time = timed.time;
 	err = err ?: pbft_store_members_batch(st, &timed) ?: pbft_store_limit_load(st) ?:

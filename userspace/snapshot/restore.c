@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "apply/wall_clock.h"
 #include "lib/ops/mvcc.h"
 #include "format.h"
 #include "lib/ops/kv.h"
@@ -324,7 +325,10 @@ static int set_version(struct restore *r, const struct pbft_snap_info *info,
 		       const struct pbft_members *m)
 {
 	if (begins_upgraded(r))
-		return store_failed(r, pbft_store_enable_version(r->st, PBFT_VERSION_MVCC_SCALE));
+		return store_failed(r, pbft_store_enable_version(r->st, PBFT_VERSION_MVCC_SCALE) ?:
+				       pbft_wall_clock_distrust(r->st, info->head.time));
+	if (r->st->summed && info->enabled >= PBFT_VERSION_PROPOSED_TIME)
+		return store_failed(r, pbft_wall_clock_distrust(r->st, info->head.time));
 	if (!info->enabled || r->st->summed)
 		return 0;
 	if (m->rules || (r->exceeds_old_mvcc && !strcmp(info->service, "mvcc")))

@@ -23,6 +23,7 @@
 #define PBFT_SESSION_DEFERRED_LAST	0xfffeffffu
 #define PBFT_SESSION_CLUSTER_VERSION	0xffffff00u
 #define PBFT_SESSION_HOLDERS	0xffffff01u	/* see apply/results.h */
+#define PBFT_SESSION_WALL_CLOCK	0xffffff02u	/* see apply/wall_clock.h */
 #define PBFT_SESSION_ORIGIN	0xffffffffu
 
 #define PBFT_STATE_NUMBERS_MAX	(3 + 2 * PBFT_N_MAX)

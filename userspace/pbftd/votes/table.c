@@ -7,6 +7,7 @@
 	VOTE(service_version), \
 	VOTE(store_limit), \
 	VOTE(cluster_version), \
+	VOTE(wall_clock), \
 	VOTE(lease_clock), \
 	VOTE(retention)
 
