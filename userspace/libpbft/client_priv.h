@@ -503,7 +503,7 @@ void pbft_client_check_port(struct pbft_client *c, u64 now);
 /*
  * Call this before the oldest request is retransmitted, with the last batch that the cluster is known
  * to have executed. @skipped: the replicas lack its predecessor, although that has had a result.
- * Return true if the session is given up instead.
+ * Return true if the request is given up instead.
  */
 bool pbft_client_check_session(struct pbft_client *c, u64 executed, bool skipped, u64 now);
 

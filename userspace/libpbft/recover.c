@@ -43,20 +43,19 @@ void pbft_client_check_port(struct pbft_client *c, u64 now)
 	t->check_at = now;
 }
 
-/* Fail the operations of the request in @s, as if their time were up, and free the slot. */
-static void give_up(struct pbft_client *c, struct slot *s)
+/* Fail the operations of the request in @s with @err, and free the slot. */
+static void give_up(struct pbft_client *c, struct slot *s, int err)
 {
 	const u64 t = s->t;
 
 	if (s->kind == SLOT_OPERATION)
-		pbft_slot_finish(c, s, -ETIMEDOUT, 0, NULL, 0);
+		pbft_slot_finish(c, s, err, 0, NULL, 0);
 	else if (s->kind == SLOT_DEFERRED)
 		pbft_part_finish(c, &c->packer->ordered, s->op, -ENODATA, 0, NULL, 0);
 	else if (s->kind == SLOT_QUERY)
 		c->packer->asking = false;
 	for (u32 i = 0; s->kind == SLOT_PACKED && i < hweight64(s->parts); i++)
-		pbft_part_finish(c, &c->packer->ordered, (s->op + i) % PBFT_PACKED_MAX, -ETIMEDOUT, 0,
-				 NULL, 0);
+		pbft_part_finish(c, &c->packer->ordered, (s->op + i) % PBFT_PACKED_MAX, err, 0, NULL, 0);
 	/* A callback may have closed the client. */
 	if (s->t == t && s->state != SLOT_FREE)
 		pbft_slot_finish(c, s, -ECANCELED, 0, NULL, 0);
@@ -68,7 +67,7 @@ static void abandon_session(struct pbft_client *c, u64 now)
 	c->stats.abandoned++;
 	c->batch = 0;
 	for (const u64 end = c->next_t; c->oldest < end;)
-		give_up(c, slot_of(c, c->oldest));
+		give_up(c, slot_of(c, c->oldest), -ETIMEDOUT);
 	while (c->packer && c->packer->to_fetch) {
 		const u32 index = __ffs64(c->packer->to_fetch);
 
@@ -95,6 +94,12 @@ bool pbft_client_check_session(struct pbft_client *c, u64 executed, bool skipped
 {
 	struct slot *s = slot_of(c, c->oldest);
 
+	/* The path may lose a large result. Give only that up, and only once nothing else can be sent. */
+	if (pbft_client_lacks_body(c, s) && !(has_free_slot(c) && has_free_index(c)) &&
+	    now - s->first_sent >= ABANDON_AFTER * c->cluster->cfg.t_base) {
+		give_up(c, s, -ENODATA);
+		return true;
+	}
 	if (!skipped && !may_block(c, s))
 		return false;
 	if (!s->executed || executed <= s->executed) {

@@ -15,6 +15,9 @@ drop()
 		nft add chain inet path in '{ type filter hook prerouting priority -500; }' &&
 		nft add rule inet path in "$@" drop
 }
+has_marked() { grep -q created seen && [ "$(agreed_time)" != "$before" ]; }
+agreed_time() { pbftctl show "$(db 0)" --json | grep -o '"time": *[0-9]*'; }
+has_ended() { app put other x && grep -q compact_revision seen; }
 start_machines() { for n in 0 1 2 3; do run $n; done; }
 
 skip_without curl nft ss
@@ -27,30 +30,47 @@ pids="$pids $!"
 logs gateway listening || bail "the gateway does not start"
 
 stop 0 1 2 3 && mkdir copy && cp -a m? copy && start_machines
+# This gateway's clients never write.
+pbft-etcd -c app/cluster.conf -k app/client.key -l ./reader 2>log.reader &
+reader=$!
+pids="$pids $!"
+logs reader listening || bail "the second gateway does not start"
+app put other 0 || bail "no answer"
+before=$(agreed_time)
+curl -sN --noproxy '*' -m 300 --unix-socket reader http://a/v3/watch -d '{"create_request":{"key":"YQ=="}}' >seen &
+pids="$pids $!"
+within 120 has_marked || bail "the second gateway orders nothing"
 for n in 1 2 3 4 5; do within 120 put || bail "the gateway does not write"; done
 ask http://a/v3/watch -d '{"create_request":{"key":"YQ=="}}' >events &
 pids="$pids $!"
 within 120 grep -q created events || bail "no watch"
 # The gateway is stopped, so that it first meets a cluster that has passed its revision again.
-kill -STOP $gateway
+kill -STOP $gateway $reader
 stop 0 1 2 3 && rm -r m? && mv copy/* . && start_machines
 for n in 1 2 3 4 5 6 7 8; do app put other $n || bail "new clients are not served"; done
-kill -CONT $gateway
+kill -CONT $gateway $reader
 healthy
 check_is "after a cold copy, /health is false although reads work" $? 1
 check "the gateway writes again" within 120 put
 check "its watch has ended as compacted" within 120 grep -q compact_revision events
+check "so has that of a gateway whose clients only read" within 120 has_ended
 check "it is healthy then" within 120 healthy
 
 from_port=$(ss -Huanp | sed -n "/pid=$gateway,/s/^[^:]*:\([0-9]*\) .*/\1/p")
 drop udp sport "$from_port" || skip_all "nft does not work"
 check "it leaves a port whose datagrams are dropped" within 120 put
 
+app put c "$(head -c 3000 /dev/zero | tr '\0' x)" || bail "no answer"
 drop meta l4proto udp meta length gt 1280
 large=$(head -c 3000 /dev/zero | base64 -w 0)
 put "$large"
 check_is "a large request is lost on a path with a small MTU" $? 1
 check "small ones pass again" within 120 put
+# This request is small, and its result is large.
+ask http://a/v3/kv/txn -d '{"success":[{"request_put":{"key":"Yg=="}},{"request_range":{"key":"Yw=="}}]}' >out
+served=0
+while [ $served -lt 100 ] && within 120 put; do served=$((served + 1)); done
+check_is "a large result that is lost does not block the client" $served 100
 check "Mtu can be lowered over that path" agree set Mtu=1200
 check "large ones pass then" within 120 put "$large"
 done_testing

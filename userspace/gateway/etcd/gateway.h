@@ -121,6 +121,9 @@ struct gateway {
 	s64 revision;			/* latest revision that the cluster has reported */
 	u64 answered_at, probed_at;
 	u64 ordered_at;			/* when /health last saw an operation ordered */
+	bool marking;			/* see mark_history() */
+	s64 marked;
+	u64 marked_at;
 	u64 reverted, too_large;	/* the sessions that @client has given up, by cause */
 	u64 size, limit, limit_due;	/* of the store, in bytes; when to ask for the limit */
 	bool probing, no_leader, wrong_service, revoked;

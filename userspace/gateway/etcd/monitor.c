@@ -8,6 +8,7 @@
 #include "lib/cli/cli.h"
 
 #define PROBE_INTERVAL	NSEC_PER_SEC
+#define MARK_INTERVAL	(5 * NSEC_PER_SEC)
 #define LIMIT_INTERVAL	(30 * NSEC_PER_SEC)
 #define OUTAGE_TIME	(5 * NSEC_PER_SEC)
 
@@ -175,6 +176,29 @@ static void notice_new_session(struct gateway *g)
 	memset(g->samples, 0, sizeof(g->samples));
 }
 
+static void marked(void *arg, int err, struct pbft_mvcc_response *res)
+{
+	struct gateway *g = arg;
+
+	g->marking = false;
+	pbft_mvcc_response_free(res);
+}
+
+/*
+ * A client notices that the replicas have gone back to a copy only if that lacks one of its own
+ * requests. So order one without an effect now and then, unless the cluster is idle.
+ */
+static void mark_history(struct gateway *g, u64 now)
+{
+	static const struct pbft_mvcc_request renew_none = { .type = PBFT_MVCC_RENEW };
+
+	if (g->marking || !g->n_conns || g->revision == g->marked || now < g->marked_at + MARK_INTERVAL)
+		return;
+	g->marking = !pbft_mvcc_submit(g->mvcc, &renew_none, 0, marked, g);
+	g->marked = g->revision;
+	g->marked_at = now;
+}
+
 static void follow_limit(struct gateway *g, u64 now)
 {
 	if (now < g->limit_due || !g->answered_at || g->no_leader)
@@ -195,6 +219,7 @@ void monitor_tick(struct gateway *g, u64 now)
 		g->probed_at = now;
 	}
 	notice_new_session(g);
+	mark_history(g, now);
 	follow_limit(g, now);
 	compact(g, now);
 }

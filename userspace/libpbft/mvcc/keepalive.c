@@ -19,6 +19,11 @@ static void renewed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader 
 	struct pbft_mvcc_keepalive *k = arg;
 	u64 ttl;
 
+	/* The client has given its session up, but the lease may have time left. */
+	if (err == -ETIMEDOUT) {
+		mvcc_task_set_timer(t, 0);
+		return;
+	}
 	mvcc_get_bytes(r, 2 * sizeof(u64));
 	ttl = mvcc_get(r, 8);
 	err = err ?: r->bad || !ttl || ttl > PBFT_MVCC_TTL_MAX ? -EBADMSG : 0;
