@@ -20,7 +20,8 @@ check "a voter that runs is not replaced at its endpoint" \
 	exits 1 'voter 3 runs' pbftctl invite "$(machine 3)" --replace 3
 
 for round in first second; do
-	stop 3 && rm -r m3
+	# The second time, the machine keeps its cluster file and key.
+	stop 3 && if [ $round = first ]; then rm -r m3; else rm -r m3/r; fi
 	[ $round = second ] || check "invite says how to reuse a voter's endpoint" \
 		exits 1 'use --replace 3' pbftctl invite "$(machine 3)"
 	ctl invite "$(machine 3)" --replace "$(machine 3)" && cp out invited &&
@@ -41,6 +42,7 @@ check "so does its JSON" \
 ctl invite db1 --client
 check "inviting a name again warns that the old key stays valid" grep -q 'stays valid' err
 check "a name of two clients is refused" exits 1 'both have' pbftctl change -c cluster/cluster.conf revoke db1
+check "so is a number as a name" exits 1 'not the name' pbftctl change -c cluster/cluster.conf name 100 7
 check "so is an unknown one" exits 1 'no client' pbftctl change -c cluster/cluster.conf revoke db9
 pbftctl change -c cluster/cluster.conf assign db2 app >next && ctl sign next -c cluster/cluster.conf
 check "sign shows the name" grep -q "client $id has the role app (db2)" out

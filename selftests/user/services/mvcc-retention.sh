@@ -17,6 +17,10 @@ members
 check "init writes an hour, which members shows" grep -qx 'Retain = 1h' out
 check "the daemons get no option" sh -c '! grep -q retain command.0'
 check "a wrong value is refused" exits 1 forever pbftctl change -c cluster/cluster.conf set Retain=1y
+for time in 90m 1h30m0s 90min; do
+	pbftctl init 127.0.0.1:1 127.0.0.1:2 127.0.0.1:3 127.0.0.1:4 -o $time --set Retain=$time >out
+	check "$time is 90 minutes" grep -qx 'Retain = \(90min\|5400s\)' $time/cluster.conf
+done
 overwrite
 check "a change shortens it" agree set Retain=1s
 check "the history is then compacted" within 120 is_compacted "$revision"

@@ -49,15 +49,28 @@ u64 pbft_setting_value(const struct pbft_setting_info *k, const struct pbft_clus
 /* Other times have no hours and days, because a change must mean the same to all releases. */
 bool pbft_retention_from_text(u64 *ns, const char *text)
 {
-	const size_t digits = strspn(text, "0123456789");
-	const u64 unit = !strcmp(text + digits, "h") ? HOUR : !strcmp(text + digits, "d") ? 24 * HOUR : 0;
+	static const struct { char letter; u64 ns; } units[] = {
+		{ 'd', 24 * HOUR }, { 'h', HOUR }, { 'm', HOUR / 60 },
+	};
+	u64 rest = 0;
 
 	*ns = 0;
 	if (!strcmp(text, "unset"))
 		return true;
-	if (unit && digits && digits <= 5)
-		*ns = strtoull(text, NULL, 10) * unit;
-	else if (strcmp(text, "forever") && !pbft_time_from_text(ns, text))
+	if (!*text)
+		return false;
+	/* These units may precede an ordinary time, as in 1h30m0s. */
+	for (u32 i = 0; i < ARRAY_SIZE(units); i++) {
+		const size_t n = strspn(text, "0123456789");
+
+		if (!n || n > 5 || text[n] != units[i].letter || text[n + 1] == 'i' || text[n + 1] == 's')
+			continue;
+		*ns += strtoull(text, NULL, 10) * units[i].ns;
+		text += n + 1;
+	}
+	if (*text && (*ns || strcmp(text, "forever")) && !pbft_time_from_text(&rest, text))
+		return false;
+	if (__builtin_add_overflow(*ns, rest, ns) || (*ns && *ns < HOUR / 3600))
 		return false;
 	/* As with --retain and in etcd, 0 keeps everything. */
 	*ns = *ns ?: PBFT_RETAIN_FOREVER;

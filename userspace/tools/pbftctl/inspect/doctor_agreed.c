@@ -16,9 +16,11 @@ static void check_upgrade(struct doctor *d, u64 voters)
 
 	for_each_replica(id, voters)
 		older |= (u64)(le32_to_cpu(EXTRA(d, id)->version_max) < PBFT_CLUSTER_VERSION_MAX) << id;
-	if (older && older != voters && le32_to_cpu(ours->version) < PBFT_CLUSTER_VERSION_MAX)
+	/* A daemon that gives a version is of this release, so only its module can be older. */
+	if (older && (older != voters || ours->version_max) &&
+	    le32_to_cpu(ours->version) < PBFT_CLUSTER_VERSION_MAX)
 		finding(d, NOTE, "release", WHOLE_CLUSTER,
-			"The upgrade is unfinished: the daemon or the module of %s is of an earlier release, so cluster version %u has not begun%s.\nInstall this release there, and restart the replica.",
+			"The upgrade is unfinished: the daemon or the module of %s is of an earlier release, so cluster version %u has not begun%s.\nInstall this release there, load its module if the replica uses one, and restart the replica.",
 			REPLICAS(older), PBFT_CLUSTER_VERSION_MAX,
 			ours->version ? "" : ", and roles, long keys and automatic compaction are off");
 }

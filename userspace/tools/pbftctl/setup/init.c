@@ -265,6 +265,8 @@ static void report(const struct init *in)
 	if (in->from && in->retain)
 		printf("It has Retain = %s, also for the history in the snapshot: --set changes that.\n",
 		       pbft_value_text(name, PBFT_VALUE_RETENTION, in->retain));
+	if (in->snapshot.members.now && in->retain && !in->snapshot.members.now->retain)
+		printf("Clients of earlier releases cannot read that setting: upgrade them first.\n");
 	if (in->snapshot.members.now)
 		printf("Applications keep their keys and roles: give them %s, and restart them.\n",
 		       in_dir(in, "cluster.conf"));

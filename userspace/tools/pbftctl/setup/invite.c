@@ -297,6 +297,7 @@ static int register_client(struct invite *v, struct admin_session *s)
 	const struct pbft_cluster *c = admin_cluster(s);
 	u32 id = INVITED_IDS + c->change + 1, version;
 	char name[PBFT_CLIENT_NAME_MAX + 32] = "";
+	u64 number;
 	int rc;
 
 	for (const struct pbft_node *old = c->clients; old < c->clients + c->n_clients; old++)
@@ -309,7 +310,10 @@ static int register_client(struct invite *v, struct admin_session *s)
 	rc = make_key(v->cmd, &v->key) ?: admin_version(s, &version);
 	if (rc)
 		return rc;
-	if (version >= PBFT_VERSION_NAMES)
+	if (pbft_number_from_text(&number, v->name, U64_MAX))
+		failed(v->cmd, "warning: the name %s would be taken for an id, so the client has only its id, %u",
+		       v->name, id);
+	else if (version >= PBFT_VERSION_NAMES)
 		sprintf(name, " name %u %s", id, v->name);
 	if (!v->role)
 		return submit_step(v, s, "client %u %s%s", id, v->key.public_key, name);

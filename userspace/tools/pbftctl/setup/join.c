@@ -36,7 +36,7 @@ struct join {
 	bool userspace;
 	struct bundle b;
 	bool outdated;		/* the installed cluster file is not newer than the bundle's */
-	bool renews_key;	/* the installed key of a client was rotated or revoked since */
+	bool renews_key;	/* the installed key has ended, and gives way to the bundle's */
 	uid_t uid;		/* the user that the daemon runs as; -1: our own user */
 	gid_t gid;
 	char conf_dir[DIR_MAX + 128], conf[DIR_MAX + 192], key[DIR_MAX + 192], state[DIR_MAX + 64];
@@ -205,7 +205,8 @@ static bool is_later_key(const struct join *j, const u8 key[32])
 
 /*
  * Refuse an installed key that differs from the bundle's, because it may belong to another machine
- * or to one that has left the cluster. Only a client's key that has ended is replaced.
+ * or to one that has left the cluster. Only a client's key that has ended is replaced, and that of a
+ * replica which has lost its state and was invited again.
  */
 static int check_key(struct join *j)
 {
@@ -220,13 +221,17 @@ static int check_key(struct join *j)
 	if ((client ? load_client_key : load_key)(j->cmd, key, public_key, j->key))
 		return EXIT_FAILED;
 	same = !memcmp(key, j->b.key, sizeof(key)) || (!client && is_later_key(j, key));
-	j->renews_key = client && j->outdated && !bundle_key_owner(&j->b.cluster, key);
+	if (client)
+		j->renews_key = j->outdated && !bundle_key_owner(&j->b.cluster, key);
+	else
+		j->renews_key = !same && j->outdated && j->b.role == BUNDLE_STANDBY &&
+				!exists(in_state(j, "db/data.mdb").s) && !exists(in_state(j, "journal").s);
 	explicit_bzero(key, sizeof(key));
 	if (same || j->renews_key)
 		return 0;
 	return failed(j->cmd, "%s has another key than the bundle: this machine has joined before with another bundle; %s",
 		      j->key, client ? "use --dir, or --client NAME for a further key" :
-		      "use that one, or --name for a further replica. Remove its files only if pbftctl members no longer lists it as a voter");
+		      "use that one, or --name for a further replica. If this bundle is to replace the machine's own replica, stop that, and move its database and journal away");
 }
 
 /* With --restore, accept an existing database only if it was restored from the same snapshot. */
@@ -441,10 +446,29 @@ static struct path quoted(const char *text)
 	return path;
 }
 
+/* Bring the files of an earlier join up to date. The old key stays beside the new one. */
+static int update_files(const struct join *j)
+{
+	char old[sizeof(j->key) + 8], key[PBFT_KEY_TEXT_LEN + 2];
+	int rc = pbft_cluster_update(&j->b.cluster, j->conf);
+
+	if (rc < 0 || !j->renews_key)
+		return rc < 0 ? os_failed(j, j->conf, -rc) : 0;
+	sprintf(old, "%s.old", j->key);
+	unlink(old);
+	if (link(j->key, old))
+		return os_failed(j, old, errno);
+	pbft_key_to_text(key, j->b.key);
+	rc = pbft_file_replace(j->key, strcat(key, "\n"), PBFT_KEY_TEXT_LEN + 1);
+	explicit_bzero(key, sizeof(key));
+	return rc ? os_failed(j, j->key, -rc) : 0;
+}
+
 static int join_replica(struct join *j)
 {
 	char options[SERVICE_MAX + 128], command[5 * PATH_MAX] = "";
-	int rc = check_machine(j) ?: install_files(j) ?: install_state(j);
+	int rc = check_machine(j) ?: install_files(j) ?: (j->renews_key ? update_files(j) : 0) ?:
+		 install_state(j);
 
 	snprintf(options, sizeof(options), "--service %s%s%s%.80s", j->b.service,
 		 j->b.retain ? " --retain " DEFAULT_RETAIN : "",
@@ -462,27 +486,9 @@ static int join_replica(struct join *j)
 	return rc;
 }
 
-/* Bring the files of an earlier join up to date. The old key stays beside the new one. */
-static int update_client(const struct join *j)
-{
-	char old[sizeof(j->key) + 8], key[PBFT_KEY_TEXT_LEN + 2];
-	int rc = pbft_cluster_update(&j->b.cluster, j->conf);
-
-	if (rc < 0 || !j->renews_key)
-		return rc < 0 ? os_failed(j, j->conf, -rc) : 0;
-	sprintf(old, "%s.old", j->key);
-	unlink(old);
-	if (link(j->key, old))
-		return os_failed(j, old, errno);
-	pbft_key_to_text(key, j->b.key);
-	rc = pbft_file_replace(j->key, strcat(key, "\n"), PBFT_KEY_TEXT_LEN + 1);
-	explicit_bzero(key, sizeof(key));
-	return rc ? os_failed(j, j->key, -rc) : 0;
-}
-
 static int join_client(const struct join *j)
 {
-	const int rc = install_files(j) ?: update_client(j);
+	const int rc = install_files(j) ?: update_files(j);
 
 	if (!rc)
 		report(j, "");
