@@ -258,7 +258,7 @@ STEPS = [
     Step("packages", ALL, "the Debian packages with systemd, on one VM and on four",
          each(one("packages", "scripts/packaging/test.sh", vm=True)), "all", "check install deb",
          EVERYTHING),
-    Step("other-kernels", ALL, "Debian's newest kernel",
+    Step("other-kernels", ALL, "Debian's newest kernels, also with PREEMPT_RT",
          each(one("other-kernels", "scripts/check-kernels.sh", vm=True)),
          versions="scripts/check-kernels.sh --versions"),
     Step("arm64", ALL, "a cross build, and a cluster of x86-64 and arm64",

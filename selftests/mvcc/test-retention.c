@@ -350,21 +350,22 @@ static void emptied_after_a_put(void)
 	end();
 }
 
-/* The end of the second lease begins with an event without a key, while the first is purged. */
 static void emptied_by_two_leases(void)
 {
 	u32 keys = 0;
 	char key[16];
 
-	begin(4 << 20, 4, VOTERS);
+	begin(20 << 20, 4, VOTERS);
 	for (s64 lease = 1; lease <= 2; lease++)
 		CALL(PBFT_MVCC_GRANT, .lease = lease, .ttl = HOUR);
 	do
 		sprintf(key, "%u", keys++);
-	while (!CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, keys < 2000 ? 0 : 500 },
+	while (!CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, keys < 2000 ? 0 : 3400 },
 		     .lease = keys < 2000 ? 1 : 2));
+	direct.ticking = false;
 	for (s64 lease = 1; lease <= 2; lease++)
 		CALL(PBFT_MVCC_REVOKE, .lease = lease);
+	direct.ticking = true;
 	idle(200);
 	ok(!put_large(1000000), "revoking two large leases frees a full store");
 	end();
