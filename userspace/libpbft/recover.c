@@ -21,6 +21,7 @@
 
 void pbft_client_check_port(struct pbft_client *c, u64 now)
 {
+	const struct sockaddr nowhere = { .sa_family = AF_UNSPEC };
 	const u64 after = PORT_AFTER * c->cluster->cfg.t_base;
 	struct pbft_transport *t = c->transport;
 	u64 answering = 0;
@@ -34,7 +35,7 @@ void pbft_client_check_port(struct pbft_client *c, u64 now)
 	/* This releases the port, but keeps the socket, which programs have given to epoll. */
 	pbft_transport_flush(t);
 	t->new_port_at = now;
-	if (connect(t->fd, &(struct sockaddr){ .sa_family = AF_UNSPEC }, sizeof(struct sockaddr)))
+	if (connect(t->fd, &nowhere, sizeof(nowhere)))
 		return;
 	list_for_each_entry(c, &t->clients, entry) {
 		c->hello_wait = all_replicas(c);

@@ -14,10 +14,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "apply/wall_clock.h"
 #include "lib/ops/mvcc.h"
 #include "format.h"
 #include "lib/ops/kv.h"
+#include "store/clock_record.h"
 #include "store/offline.h"
 #include "store/page_reuse.h"
 #include "store/state_record.h"

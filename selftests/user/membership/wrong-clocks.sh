@@ -49,7 +49,7 @@ check "a key of Redis expires" expires first
 ctl doctor m0 --time 1
 check "doctor reports the agreed time" grep -q 'agreed time is .* ahead' out
 check "ClockSkew can be lowered" agree set ClockSkew=9s
-votes 0 1 2 3 && ctl snapshot save m0 saved || bail "no snapshot: $(cat err)"
+{ votes 0 1 2 3 && ctl snapshot save m0 saved; } || bail "no snapshot: $(cat err)"
 
 stop redis
 restore saved
