@@ -252,7 +252,9 @@ static void on_receive(void *data, struct sk_buff *skb)
 	const u8 to = machine_of(dev_net(skb->dev));
 	struct datagram d;
 	const u64 key = to == NOBODY ? 0 : identify(skb, &d);
-	const u64 clock = key ? recall(key, 0) + HOP : 0;
+	const u64 sent = key ? recall(key, 0) + HOP : 0;
+	/* A datagram of the previous run would put all clocks ahead of this one's operations. */
+	const u64 clock = sent / OPERATION <= run.operations ? sent : 0;
 
 	charge(&p);
 	stack[depth].machine = to;
