@@ -14,6 +14,8 @@ new_epoch() { cp "m$1/r.key" old.key && agree rekey && within 120 has_new_key "$
 join_all
 new_epoch 1 || bail "no new epoch: $(cat err)"
 check "join can be repeated in a later epoch" rejoin 1
+stop 1 && rm -r "$(db 1)" && members && cp cluster/cluster.conf m1/r.conf && join_machine 1 2>err && votes 1
+ok $? "also after the database was lost" err
 check "another machine's bundle is refused there" \
 	exits 1 'another bundle' pbftctl join "$(bundle 2)" --userspace --dir m1
 check "a voter that runs is not replaced at its endpoint" \

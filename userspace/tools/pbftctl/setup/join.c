@@ -36,6 +36,7 @@ struct join {
 	bool userspace;
 	struct bundle b;
 	bool outdated;		/* the installed cluster file is not newer than the bundle's */
+	bool later_key;		/* an epoch has replaced the bundle's key, so the cluster has begun */
 	bool renews_key;	/* the installed key has ended, and gives way to the bundle's */
 	uid_t uid;		/* the user that the daemon runs as; -1: our own user */
 	gid_t gid;
@@ -220,7 +221,9 @@ static int check_key(struct join *j)
 		return 0;
 	if ((client ? load_client_key : load_key)(j->cmd, key, public_key, j->key))
 		return EXIT_FAILED;
-	same = !memcmp(key, j->b.key, sizeof(key)) || (!client && is_later_key(j, key));
+	same = !memcmp(key, j->b.key, sizeof(key));
+	j->later_key = !same && !client && is_later_key(j, key);
+	same |= j->later_key;
 	if (client)
 		j->renews_key = j->outdated && !bundle_key_owner(&j->b.cluster, key);
 	else
@@ -356,7 +359,7 @@ static int mark_first_start(const struct join *j)
 	char text[PBFT_JOIN_NONCE_LEN + 1];
 	u8 nonce[PBFT_JOIN_NONCE_LEN / 2];
 
-	if (j->b.role != BUNDLE_VOTER || (rmdir(dir.s) && errno != ENOENT))
+	if (j->b.role != BUNDLE_VOTER || j->later_key || (rmdir(dir.s) && errno != ENOENT))
 		return 0;
 	if (getentropy(nonce, sizeof(nonce)))
 		return failed(j->cmd, "cannot get random numbers: %s", strerror(errno));
