@@ -160,18 +160,6 @@ static void finish_op(struct flight *f, int err, struct mvcc_reader *r)
 	free(op);
 }
 
-static void answered(void *arg, int err, u8 status, const void *result, u32 len)
-{
-	struct mvcc_reader r = { result, len, false };
-	struct flight *f = arg;
-
-	land(f);
-	err = err ?: code_of(&r, status);
-	while (!list_empty(&f->ops))
-		finish_op(f, err, &r);
-	free(f);
-}
-
 /* Queue the first operation of @f again, because its packed READ has not answered it. */
 static void send_again(struct flight *f, enum mvcc_mode way)
 {
@@ -184,6 +172,22 @@ static void send_again(struct flight *f, enum mvcc_mode way)
 	op->sent = false;
 	op->cacheable = false;
 	list_move_tail(&op->node, &op->task->m->queue[way]);
+}
+
+static void answered(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	struct mvcc_reader r = { result, len, false };
+	struct flight *f = arg;
+
+	land(f);
+	/* The client has given its session up. A read can be repeated, so that watches continue. */
+	while (err == -ETIMEDOUT && f->way != MVCC_ORDERED && f->way != MVCC_RENEWAL &&
+	       !list_empty(&f->ops))
+		send_again(f, f->way);
+	err = err ?: code_of(&r, status);
+	while (!list_empty(&f->ops))
+		finish_op(f, err, &r);
+	free(f);
 }
 
 /* Pass the next struct pbft_packed_result in @r to the operations of @f that share it. */
