@@ -11,8 +11,8 @@
 PATH=$bin/../kubernetes/bin:$PATH
 skip_without kubeadm
 
-# complains URL: run the checks, and succeed if one of them refuses this etcd
-complains()
+# preflight_rejects URL: run the checks, and succeed if one of them refuses this etcd
+preflight_rejects()
 {
 	printf '%s\n' 'apiVersion: kubeadm.k8s.io/v1beta4' 'kind: InitConfiguration' \
 		'localAPIEndpoint: {advertiseAddress: 192.0.2.1}' \
@@ -28,8 +28,8 @@ complains()
 
 start_cluster
 start_gateway
-! complains "http://$endpoint"
+! preflight_rejects "http://$endpoint"
 ok $? "kubeadm accepts the gateway" out
 kill "$gateway" && wait "$gateway"
-check "it does notice when there is none" complains "http://$endpoint"
+check "it does notice when there is none" preflight_rejects "http://$endpoint"
 done_testing

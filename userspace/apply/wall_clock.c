@@ -10,9 +10,9 @@ int pbft_wall_clock_get(struct pbft_store *st, u64 agreed, union pbft_wall_clock
 	const int err = pbft_state_get_numbers(st, PBFT_SESSION_WALL_CLOCK, 0, sizeof(*w), w->number,
 					       ARRAY_SIZE(w->number));
 
-	/* A time that stands still advances by a nanosecond with each batch. */
-	if (err || agreed - w->stands_at > PBFT_TIME_LEAD_MAX)
-		*w = (union pbft_wall_clock){ .stands_at = agreed };
+	/* While it is ahead of the clocks, the agreed time advances by only a nanosecond per batch. */
+	if (err || agreed - w->agreed_time > PBFT_TIME_LEAD_MAX)
+		*w = (union pbft_wall_clock){ .agreed_time = agreed };
 	return err;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * After all clocks have been ahead, the agreed time stands still until that date. From cluster
+ * After all clocks have been ahead, the agreed time stalls until that date. From cluster
  * version 4 on, a batch then executes at its proposer's timestamp. A Byzantine proposer can make that
  * arbitrarily old, so the voters must confirm that the agreed time is ahead, and their clocks bound
  * the timestamp from below.

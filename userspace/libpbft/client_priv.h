@@ -468,9 +468,9 @@ struct pbft_report;
  * Called when the request in @s is retransmitted. If it is long overdue, ask the replicas for
  * health reports, so that a timeout can be explained.
  */
-/* Return the number at offset @field of struct pbft_report that a quorum has lately reached, or 0. */
-u64 pbft_client_reported_by_quorum(const struct pbft_client *c, size_t field);
 void pbft_client_query_health(struct pbft_client *c, const struct slot *s, u64 now);
+/* Return the largest value of the u64 at offset @field that a quorum of the reports reach, or 0. */
+u64 pbft_client_reported_by_quorum(const struct pbft_client *c, size_t field);
 /* Record a replica's verified REPORT. */
 void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
 			  const struct pbft_head *head, u64 now);

@@ -100,7 +100,10 @@ struct slot {
 	 * before @msg changes.
 	 */
 	u64 batch;
-	/* What had executed at the last retransmission; since when, and how often, that has risen. */
+	/*
+	 * The last batch that the cluster had executed when this request was last retransmitted. It
+	 * has risen at each of the @ignored retransmissions since the time @ignored_since.
+	 */
 	u64 executed, ignored_since;
 	u32 ignored;
 	bool skipped;		/* meanwhile the replicas have lacked its predecessor */

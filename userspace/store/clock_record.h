@@ -8,7 +8,7 @@
 /* The record of the session PBFT_SESSION_WALL_CLOCK. */
 union pbft_wall_clock {
 	struct {
-		u64 stands_at;		/* the agreed time that the rest is about */
+		u64 agreed_time;	/* at the first vote; the votes lapse when it advances */
 		u64 floor;		/* a time between two correct voters' votes, or 0 */
 		u64 epoch, vote[PBFT_N_MAX];
 	};
@@ -18,7 +18,7 @@ union pbft_wall_clock {
 /* A snapshot's time may be ahead, and even the first write must not take its revision from that. */
 static inline int pbft_wall_clock_distrust(struct pbft_store *st, u64 agreed)
 {
-	const union pbft_wall_clock w = { .stands_at = agreed, .floor = 1 };
+	const union pbft_wall_clock w = { .agreed_time = agreed, .floor = 1 };
 
 	return pbft_state_put_numbers(st, PBFT_SESSION_WALL_CLOCK, 0, w.number, ARRAY_SIZE(w.number));
 }

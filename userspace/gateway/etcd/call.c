@@ -138,7 +138,7 @@ void call_begin(struct call *call)
 	} else if (call->conn->probe && (!call->method || call->method->service)) {
 		call_refuse(call, GRPC_NOT_FOUND, "this address serves only health and metrics");
 	} else if (!strcmp(call->path, "/etcdserverpb.KV/RangeStream")) {
-		/* Kubernetes tries this regularly and falls back to Range, so it is no news. */
+		/* Kubernetes tries this regularly and falls back to Range, so do not log it. */
 		call_finish(call, GRPC_UNIMPLEMENTED, "pbft-etcd does not implement %s", call->path);
 	} else if (!call->method) {
 		const bool in_api = call->grpc || !strncmp(call->path, "/v3", 3);

@@ -228,7 +228,7 @@ static void drop_removed(struct pbft_cluster *c, u64 seq)
 	c->n_clients = kept;
 }
 
-/* The time falls when clocks that were ahead are corrected. Count from now what lies beyond it. */
+/* Clamp timestamps to @time, which decreases when clocks that were ahead are corrected. */
 static void pull_back(struct pbft_members *m, u64 *at, u32 count, u64 time)
 {
 	for (; count--; at++) {

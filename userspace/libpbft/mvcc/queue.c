@@ -160,7 +160,7 @@ static void finish_op(struct flight *f, int err, struct mvcc_reader *r)
 	free(op);
 }
 
-/* Queue the first operation of @f again, because its packed READ has not answered it. */
+/* Queue the first operation of @f again, because it has had no answer. */
 static void send_again(struct flight *f, enum mvcc_mode way)
 {
 	struct op *op = list_first_entry(&f->ops, struct op, node);

@@ -67,7 +67,7 @@ static void check_time(struct doctor *d)
 	if (agreed < latest || agreed - latest <= skew)
 		return;
 	finding(d, handled && built_in ? NOTE : WARNING, "agreed-time", WHOLE_CLUSTER,
-		"The agreed time is %s ahead of all clocks, because those were once wrong. It stands still until they reach it.\n%s",
+		"The agreed time is %s ahead of all clocks, because those were once wrong. It does not advance until they reach it.\n%s",
 		duration_text(agreed - latest).s,
 		!handled ? "Changes of the members wait for a dead machine, and Redis' keys do not expire. Cluster version 4 ends that: upgrade all voters, and migrate to state format 2." :
 		built_in ? "Nothing is needed: what expires follows the clocks." :
