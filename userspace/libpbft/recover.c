@@ -95,8 +95,11 @@ bool pbft_client_check_session(struct pbft_client *c, u64 executed, bool skipped
 {
 	struct slot *s = slot_of(c, c->oldest);
 
-	/* The path may lose a large result. Give only that up, and only once nothing else can be sent. */
-	if (pbft_client_lacks_body(c, s) && !(has_free_slot(c) && has_free_index(c)) &&
+	/*
+	 * The path may lose a large result. Give only that up, and only once nothing else can be sent.
+	 * The replies that proved its execution may have expired by then.
+	 */
+	if (s->body_asked && !(has_free_slot(c) && has_free_index(c)) &&
 	    now - s->first_sent >= ABANDON_AFTER * c->cluster->cfg.t_base) {
 		give_up(c, s, -ENODATA);
 		return true;

@@ -23,7 +23,8 @@ start_machines() { for n in 0 1 2 3; do run $n; done; }
 skip_without curl nft ss
 [ "$(ip -o link | wc -l)" = 1 ] || skip_all "it needs a network namespace"
 ip link set lo mtu 1500 gso_max_segs 1
-join_all --set Timeout=500ms
+# Replies expire after TimeoutMax, which is here before the client gives a request up.
+join_all --set Timeout=500ms --set TimeoutMax=4s
 pbft-etcd -c app/cluster.conf -k app/client.key -l ./socket --timeout 3 2>log.gateway &
 gateway=$!
 pids="$pids $!"
