@@ -17,6 +17,7 @@ is_ahead()
 }
 start_redis()
 {
+	: >log.redis
 	pbft-redis -c app/cluster.conf -k app/client.key -l ./socket 2>log.redis &
 	echo $! >pid.redis
 	pids="$pids $!"
@@ -53,6 +54,7 @@ check "ClockSkew can be lowered" agree set ClockSkew=9s
 
 stop redis
 restore saved
+votes 0 1 2 3 || bail "the restored cluster does not begin: $(cat err)"
 start_redis
 check "a key expires after a restore too" expires second
 kill -9 "$(cat pid.3)"
