@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 """Measure what one faulty replica or client costs, and print one table with the targets.
 
-Documentation/performance/faults.md describes the method.
+Documentation/internals/benchmarks.md describes the method.
 """
 import argparse
 import re

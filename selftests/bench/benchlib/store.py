@@ -83,7 +83,7 @@ def measure(header):
               "_icount": by_instructions(False), "_busy_icount": by_instructions(True)}
     publish("store", {**header, "tables": tables}, [
         *heading("The key-value store: kernel / userspace", header),
-        "The percentile is of all rounds together. `method.md` says where the time is.",
+        "The percentile is of all rounds together. `benchmarks.md` says where the time is.",
         "All 1000 keys have been read before a `get` is measured. A new key has no value.", "",
         "## Idle processors", "", *both_clocks(tables, ""),
         "## Busy processors", "", "Two computations share the replicas' processor.", "",
