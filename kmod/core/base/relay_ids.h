@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The client ids under which replicas submit the requests of unregistered clients
- * (Documentation/operate/open-clients.rst).
+ * (Documentation/internals/open-clients.rst).
  *
  * With the setting OpenClients, each voting replica runs a client for that purpose, called its
  * relay. The relay uses the replica's key and an id from the range below. The core treats it like

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A cluster that release a8125e34 has set up is upgraded as upgrade.rst says. That page also lists
+# A cluster that release a8125e34 has set up is upgraded as upgrade.rst says. old-releases.rst lists
 # what the release's clients can do afterwards.
 # shellcheck source=selftests/user/lib.sh disable=SC2119,SC2317
 . "${0%/*}/../lib.sh"

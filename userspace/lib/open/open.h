@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Open clients are clients whose keys are not in the cluster file
- * (Documentation/operate/open-clients.rst). This header defines their requests, the rules for
+ * (Documentation/internals/open-clients.rst). This header defines their requests, the rules for
  * executing them, and when such a client accepts a reply. An open client sends its request to a
  * voter's daemon. The daemon submits the request for ordering through a client of its own, which is
  * called the voter's relay. This code uses no clock, socket or database.
