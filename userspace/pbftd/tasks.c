@@ -20,7 +20,7 @@
 	TASK(file_watch, VOTER), \
 	TASK(reload, MEMBER), \
 	TASK(reporter, MEMBER, .datagram = 17), \
-	TASK(metrics, MEMBER), \
+	TASK(metrics, PROCESS), \
 	TASK(watchdog, PROCESS), \
 	TASK(stop, PROCESS), \
 	TASK(control, MEMBER)

@@ -21,8 +21,8 @@ int pbft_key_public(uint8_t public_key[32], const uint8_t private_key[32]);
 /*
  * Read a private key file: one line of base64, with optional '#' comments. Unless @lax is set,
  * a regular file is refused if its group may do more than read it, or if others may access it
- * (mode & 037). On failure @err, which may be NULL, holds an error message that names the file.
- * Return 0 or -errno.
+ * (mode & 037), except on a read-only tmpfs, such as a container's secret. On failure @err, which
+ * may be NULL, holds an error message that names the file. Return 0 or -errno.
  */
 int pbft_key_load(const char *path, bool lax, uint8_t private_key[32],
 		  char *err, size_t errlen);

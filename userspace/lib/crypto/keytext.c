@@ -7,9 +7,12 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "crypto.h"
@@ -165,6 +168,22 @@ static const char *decode(u8 *text, size_t len, u8 key[32])
 	return wrong;
 }
 
+/* Kubernetes mounts a secret so, for one pod alone, and by default with the mode 644. */
+static bool is_mounted_secret(int fd)
+{
+	struct statfs fs;
+
+	return !fstatfs(fd, &fs) && fs.f_type == TMPFS_MAGIC && fs.f_flags & ST_RDONLY;
+}
+
+static int refuse_mode(const char *path, mode_t mode, char *errbuf, size_t errlen)
+{
+	snprintf(errbuf, errlen, "%s: others may read this private key (mode %03o): chmod 600 it%s", path,
+		 mode & 0777, (mode & 0777) != 0660 ? "" :
+		 "; if the fsGroup of a volume sets that mode, start by pbftctl join --run");
+	return -EACCES;
+}
+
 static int load_fd(int fd, const char *path, bool lax, u8 key[32],
 		   char *errbuf, size_t errlen)
 {
@@ -175,12 +194,8 @@ static int load_fd(int fd, const char *path, bool lax, u8 key[32],
 
 	if (fd < 0 || fstat(fd, &st))
 		return -errno;
-	if (!lax && S_ISREG(st.st_mode) && (st.st_mode & 0037)) {
-		snprintf(errbuf, errlen,
-			 "%s: others may read this private key (mode %03o): chmod 600 it",
-			 path, st.st_mode & 0777);
-		return -EACCES;
-	}
+	if (!lax && S_ISREG(st.st_mode) && (st.st_mode & 0037) && !is_mounted_secret(fd))
+		return refuse_mode(path, st.st_mode, errbuf, errlen);
 	text = calloc(1, KEY_FILE_MAX + 1);
 	if (!text)
 		return -ENOMEM;
@@ -261,7 +276,5 @@ int pbft_key_load_unshared(const char *path, bool lax, u8 private_key[32], char 
 
 	if (lax || stat(path, &st) || !S_ISREG(st.st_mode) || !(st.st_mode & 0040))
 		return pbft_key_load(path, lax, private_key, errbuf, errlen);
-	snprintf(errbuf, errlen, "%s: others may read this private key (mode %03o): chmod 600 it",
-		 path, st.st_mode & 0777);
-	return -EACCES;
+	return refuse_mode(path, st.st_mode, errbuf, errlen);
 }

@@ -114,6 +114,12 @@ struct pbft_nl_status {
 	char differs[96];
 };
 
+/* A replica whose settings differ from its peers' does not count as synced, because it will diverge. */
+static inline bool pbft_nl_is_synced(const struct pbft_nl_status *st)
+{
+	return !(st->flags & PBFT_F_FETCHING) && !st->differs[0] && st->head.seq >= st->stable;
+}
+
 struct pbft_nl_counter {
 	char name[32];
 	u64 value;

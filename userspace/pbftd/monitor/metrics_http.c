@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A minimal HTTP server for one page: one request without a body per connection. */
+/* A minimal HTTP server for the metrics and two probes: one request without a body per connection. */
 #include <errno.h>
 #include <unistd.h>
 
@@ -15,7 +15,7 @@
 
 struct pbft_metrics {
 	struct pbft_server server;
-	struct pbft_backend *backend;
+	struct daemon *d;
 };
 
 static void answer(struct pbft_server *s, struct pbft_connection *c, const char *status,
@@ -36,7 +36,7 @@ static void page(struct pbft_metrics *m, struct pbft_connection *c, bool open_me
 	char *text = NULL;
 	size_t len;
 	FILE *f = open_memstream(&text, &len);
-	bool good = f && pbft_metrics_print(f, m->backend, open_metrics);
+	bool good = f && m->d->backend && pbft_metrics_print(f, m->d->backend, open_metrics);
 
 	if (f && !fclose(f) && good)
 		answer(&m->server, c, "200 OK",
@@ -46,8 +46,39 @@ static void page(struct pbft_metrics *m, struct pbft_connection *c, bool open_me
 	free(text);
 }
 
+/*
+ * Say why no other replica may be restarted yet, or return NULL. A replica that has just started
+ * cannot know that it is behind, so it must also have committed a batch since then.
+ */
+static const char *why_unready(struct pbft_backend *b)
+{
+	struct pbft_health_query s;
+	struct pbft_nl_instance *in = b && b->ops->query_health(b, &s, true) ? b->ops->instance(b) : NULL;
+	const char *why = NULL;
+
+	if (!in || in->st.state != PBFT_STATE_UP)
+		why = "No replica runs here: the daemon starts, stands by, or waits for the others to join.\n";
+	else if (!pbft_nl_is_synced(&in->st))
+		why = "The replica is catching up, or has other settings than its peers.\n";
+	else if (in->st.flags & (PBFT_F_MUTE | PBFT_F_ASKING))
+		why = "The replica does not vote yet.\n";
+	else if (in->st.flags & PBFT_F_PENDING)
+		why = "A view change is pending.\n";
+	else if (!pbft_health_progressing(&s, s.self) ||
+		 REPORTED(&s, s.self, since_commit) >= REPORTED(&s, s.self, since))
+		why = "The replica has not committed a batch recently.\n";
+	pbft_nl_instance_free(in);
+	return why;
+}
+
+static void probe(struct pbft_server *s, struct pbft_connection *c, const char *failure)
+{
+	answer(s, c, failure ? "503 Service Unavailable" : "200 OK", TEXT, failure ?: "ok\n");
+}
+
 static size_t request(struct pbft_server *s, struct pbft_connection *c)
 {
+	struct pbft_metrics *m = container_of(s, struct pbft_metrics, server);
 	char *text = (char *)c->in, method[8], path[16];
 	char *end = memmem(text, c->in_len, "\n\r\n", 3) ?: memmem(text, c->in_len, "\n\n", 2);
 
@@ -58,10 +89,14 @@ static size_t request(struct pbft_server *s, struct pbft_connection *c)
 		answer(s, c, "400 Bad Request", TEXT, "Malformed HTTP request.\n");
 	else if (strcmp(method, "GET") && strcmp(method, "HEAD"))
 		answer(s, c, "405 Method Not Allowed", TEXT, "Metrics can only be read.\n");
+	else if (!strcmp(path, "/livez"))
+		probe(s, c, NULL);
+	else if (!strcmp(path, "/readyz"))
+		probe(s, c, why_unready(m->d->backend));
 	else if (strcmp(path, "/metrics"))
-		answer(s, c, "404 Not Found", TEXT, "See /metrics.\n");
+		answer(s, c, "404 Not Found", TEXT, "See /metrics, /livez and /readyz.\n");
 	else
-		page(container_of(s, struct pbft_metrics, server), c, strcasestr(text, OPEN_METRICS));
+		page(m, c, strcasestr(text, OPEN_METRICS));
 	c->ends = true;
 	return c->in_len;
 }
@@ -73,9 +108,9 @@ static int begin(struct pbft_task *t)
 	struct pbft_metrics *m = t->state;
 	int rc;
 
-	if (!t->d->backend || !at->ss_family)
+	if (!at->ss_family)
 		return PBFT_TASK_UNUSED;
-	m->backend = t->d->backend;
+	m->d = t->d;
 	m->server.request = request;
 	m->server.request_max = REQUEST_MAX;
 	rc = pbft_server_listen(&m->server, at);

@@ -50,12 +50,7 @@ static bool condition_met(const struct wanted *w, const struct pbft_nl_status *s
 		return false;
 	if (w->voting && st->flags & (PBFT_F_MUTE | PBFT_F_ASKING))
 		return false;
-	/*
-	 * A replica whose settings differ from its peers' does not count as synced, because it will
-	 * diverge.
-	 */
-	if (w->synced && (st->flags & PBFT_F_FETCHING || st->differs[0] ||
-			  st->head.seq < st->stable))
+	if (w->synced && !pbft_nl_is_synced(st))
 		return false;
 	if (w->recovered && st->recovery.state == PBFT_RECOVERY_RUNNING)
 		return false;

@@ -33,7 +33,8 @@ struct join {
 	const struct command *cmd;
 	const char *name, *dir, *restore, *client;
 	char listen[PBFT_ENDPOINT_TEXT_LEN];
-	bool userspace;
+	bool userspace, run;
+	const char *arg[2 + VALUES_MAX];	/* the bundle, options for pbftd, and NULL */
 	struct bundle b;
 	bool outdated;		/* the installed cluster file is not newer than the bundle's */
 	bool later_key;		/* an epoch has replaced the bundle's key, so the cluster has begun */
@@ -130,6 +131,10 @@ static const char *parse_listen(void *listen, const char *text)
 
 static int check_options(const struct join *j)
 {
+	if (j->arg[1] && !j->run)
+		return usage_error(j->cmd, "too many arguments: %s", j->arg[1]);
+	if (j->run && (!j->dir || j->b.role == BUNDLE_CLIENT))
+		return usage_error(j->cmd, "--run needs --dir and the bundle of a replica");
 	if (j->restore && !j->b.snapshot[0])
 		return usage_error(j->cmd, "--restore needs a replica's bundle from pbftctl init --from");
 	if (!j->restore && j->b.snapshot[0] && !exists(in_state(j, "db/data.mdb").s))
@@ -213,12 +218,16 @@ static int check_key(struct join *j)
 {
 	const bool client = j->b.role == BUNDLE_CLIENT;
 	u8 key[32], public_key[32];
+	struct stat sb;
 	bool same;
 
 	if (client && !bundle_key_owner(&j->b.cluster, j->b.key))
 		return failed(j->cmd, "the key in this bundle was rotated or revoked: ask for a new bundle");
 	if (!exists(j->key))
 		return 0;
+	/* With fsGroup, Kubernetes gives the group access to all files of a volume at each mount. */
+	if (j->run && !stat(j->key, &sb) && sb.st_mode & 070 && chmod(j->key, sb.st_mode & 0707))
+		return os_failed(j, j->key, errno);
 	if ((client ? load_client_key : load_key)(j->cmd, key, public_key, j->key))
 		return EXIT_FAILED;
 	same = !memcmp(key, j->b.key, sizeof(key));
@@ -467,6 +476,26 @@ static int update_files(const struct join *j)
 	return rc ? os_failed(j, j->key, -rc) : 0;
 }
 
+/* Replace this process by the pbftd beside this program, with the words of @options. */
+static int become_replica(const struct join *j, char *options)
+{
+	const struct path db = in_state(j, "db"), journal = in_state(j, "journal");
+	char program[PATH_MAX + 8] = "";
+	const char *argv[20 + VALUES_MAX] = {
+		"pbftd", "--userspace", "-c", j->conf, "-k", j->key, "--db", db.s, "--journal", journal.s,
+	}, **next = argv + 10;
+
+	if (readlink("/proc/self/exe", program, PATH_MAX) < 0)
+		return os_failed(j, "/proc/self/exe", errno);
+	strcpy(strrchr(program, '/'), "/pbftd");
+	while (options)
+		*next++ = strsep(&options, " ");
+	memcpy(next, j->arg + 1, VALUES_MAX * sizeof(*next));
+	fflush(stdout);
+	execv(program, (char **)argv);
+	return os_failed(j, program, errno);
+}
+
 static int join_replica(struct join *j)
 {
 	char options[SERVICE_MAX + 128], command[5 * PATH_MAX] = "";
@@ -476,6 +505,8 @@ static int join_replica(struct join *j)
 	snprintf(options, sizeof(options), "--service %s%s%s%.80s", j->b.service,
 		 j->b.retain ? " --retain " DEFAULT_RETAIN : "",
 		 j->listen[0] ? " --listen " : "", j->listen);
+	if (j->run)
+		return rc ?: become_replica(j, options);
 	if (j->dir)
 		snprintf(command, sizeof(command),
 			 "pbftd %s%s -c %s -k %s --db %s/db --journal %s/journal %s",
@@ -504,14 +535,14 @@ static int run(const struct command *cmd, int argc, char **argv)
 	const struct opt opts[] = {
 		{ .name = "userspace", .flag = &j.userspace },
 		{ .name = "name", .value = &j.name },
-		{ .name = "restore", .value = &j.restore },
+		{ .name = "restore", .value = &j.restore, .claims = 1 },
+		{ .name = "run", .flag = &j.run },
 		{ .name = "listen", .parse = parse_listen, .to = j.listen },
 		{ .name = "dir", .value = &j.dir },
 		{ .name = "client", .value = &j.client },
 	};
-	const char *path = NULL;
-	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1) ?:
-		 bundle_read(cmd, &j.b, path) ?: find_paths(&j) ?: check_options(&j) ?:
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), j.arg, 1, 1 + VALUES_MAX) ?:
+		 bundle_read(cmd, &j.b, j.arg[0]) ?: find_paths(&j) ?: check_options(&j) ?:
 		 check_files(&j) ?: check_key(&j) ?: check_database(&j);
 
 	if (!rc)
@@ -522,7 +553,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_join = {
 	.name = "join",
-	.args = "BUNDLE [--userspace] [--name NAME] [--restore SNAPSHOT] [--listen ADDRESS] [--dir DIR] [--client NAME]",
+	.args = "BUNDLE [--userspace] [--name NAME] [--restore SNAPSHOT] [--listen ADDRESS] [--dir DIR] [--client NAME] [--run [-- OPTION...]]",
 	.summary = "Install a bundle on this machine, and start its replica.",
 	.help =
 	"A client's bundle is installed as cluster.conf and client.key in " PBFT_CONF_DIR ".\n"
@@ -534,6 +565,7 @@ const struct command cmd_join = {
 	"                      example behind NAT\n"
 	"  --dir DIR           put all files in DIR, and print the command that runs the\n"
 	"                      replica instead of using systemd\n"
+	"  --run               with --dir, become the userspace replica, which gets each OPTION\n"
 	"  --client NAME       install a client's bundle in " PBFT_CONF_DIR "/" CLIENTS_DIR "/NAME, as a\n"
 	"                      further key of this machine, such as that of pbft-etcd@NAME\n",
 	.run = run,

@@ -1,0 +1,58 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# pbftctl join --run, the probes and the keys, as a container in Kubernetes uses them.
+# shellcheck source=selftests/user/lib.sh disable=SC2119,SC2317
+. "${0%/*}/../lib.sh"
+# shellcheck source=selftests/user/libjoined.sh
+. "$USER_TEST/selftests/user/libjoined.sh"
+
+enter()
+{
+	pbftctl join "$(bundle "$1")" --dir "m$1" --run -- --journal-size 16M \
+		--metrics "127.0.1.$(($1 + 1)):$port" >"log.$1" 2>&1 &
+	echo $! >"pid.$1"
+	pids="$pids $!"
+}
+# answers I PATH STATUS
+answers() { [ "$(curl -s --noproxy '*' -m 60 -o out -w '%{http_code}' "127.0.1.$(($1 + 1)):$port/$2")" = "$3" ]; }
+are_ready() { for m; do within 120 answers "$m" readyz 200 || return; done; }
+reads_secret()
+{
+	unshare -m sh -ec "mount -t tmpfs none secret; install -m 644 app/client.key secret
+		mount -o remount,$1 secret; pbft-kv -c app/cluster.conf -k secret/client.key -t 120 get key" >out
+}
+
+skip_without curl
+init_cluster
+check "--run needs --dir" exits 2 'needs --dir' pbftctl join "$(bundle 0)" --run
+check "and a replica's bundle" exits 2 'of a replica' pbftctl join cluster/clients.bundle --dir app --run
+enter 0
+check "a daemon that waits for the others is live" within 120 answers 0 livez 200
+check "but not ready" answers 0 readyz 503
+check_is "the process has become the daemon" "$(cat "/proc/$(cat pid.0)/comm")" pbftd
+for n in 1 2 3; do enter $n; done
+check "all replicas become ready" are_ready 0 1 2 3
+app put key value || bail "no answer"
+
+stop 0 1 2 3
+chmod -R g+rw m?
+check "pbftd refuses a key that fsGroup has opened, and names the way out" exits 1 'join --run' \
+	pbftd --userspace -c m0/r.conf -k m0/r.key --db m0/r/db --service mvcc
+enter 0
+logs 0 ' at batch ' || bail "the second start fails: $(tail -n 1 log.0)"
+check "a replica that has restarted alone is not ready" answers 0 readyz 503
+for n in 1 2 3; do enter $n; done
+check "it is with the others" are_ready 0 1 2 3
+stop 2 3
+check "a replica without a quorum is not ready" within 120 answers 0 readyz 503
+check "but live" answers 0 livez 200
+enter 2
+
+mkdir secret
+if unshare -m mount -t tmpfs none secret 2>/dev/null; then
+	check "a key that all may read is refused" exits 2 'chmod 600' reads_secret rw
+	check "unless it is mounted as a secret" reads_secret ro
+else
+	skip "a key that is mounted as a secret" "this test may not mount"
+fi
+done_testing
