@@ -164,12 +164,13 @@ def etcd() -> list[Test]:
     fetch = f"flock {B}/check/fetch.lock sh -c 'scripts/fetch-kubernetes; scripts/fetch-etcd'"
     run = f"{fetch}; export PBFT_BIN=$(realpath {B}/bin);"
     return [*(one(f"etcd-{name}", f"{run} selftests/etcd/{name}.sh") for name in
-              ("differential", "migrate", "patroni", "kubernetes", "kubeadm", "tenants")),
+              ("differential", "migrate", "mirror", "patroni", "kubernetes", "kubeadm", "tenants")),
             # This skips the tests of etcd's own members.
             Test("etcd-go-client", ["sh", "-c", f"{run} selftests/etcd/go-client.sh"],
                  final_skips=True),
-            one("etcd-differential-3.5",
-                f"{run} ETCD=$PBFT_BIN/../etcd-3.5/etcd selftests/etcd/differential.sh")]
+            *(one(f"etcd-{name}-3.5",
+                  f"{run} ETCD=$PBFT_BIN/../etcd-3.5/etcd selftests/etcd/{name}.sh")
+              for name in ("differential", "import"))]
 
 
 STEPS = [
@@ -197,6 +198,9 @@ STEPS = [
          each(one("torture-more", "selftests/torture/torture.py --start 4 --seeds 3")),
          "torture-programs", "torture"),
     Step("kselftest-more", CI, "the other short kselftests", kselftests("kselftest-more")),
+    Step("import", CI, "a cluster begins with a snapshot of etcd",
+         each(one("etcd-import", f"PBFT_BIN={B}/bin selftests/etcd/import.sh")), "userspace",
+         "units peers"),
     Step("demo", CI, "make demo, in short", each(demo("demo-short", ""))),
     Step("docs", CI, "the manual builds without a warning",
          each(one("docs", make("htmldocs"), tap=False)), "", "docs", EVERYTHING),

@@ -3,7 +3,7 @@
 
 etcd-test-progs = $(addprefix $(B)/bin/,pbftctl pbftd byzantine-pbftd pbft-etcd)
 
-.PHONY: demo-kubernetes bench-etcd
+.PHONY: demo-kubernetes bench-etcd bench-import
 ## demo-kubernetes: run kube-apiserver on four replicas, one of which forges data
 demo-kubernetes:
 	scripts/deps.sh build etcd $(if $(VMS),vm)
@@ -16,3 +16,8 @@ bench-etcd:
 	scripts/deps.sh build etcd peers
 	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs)
 	PBFT_BIN=$(B)/bin selftests/etcd/bench.sh
+
+## bench-import: compare the import of 1 GB from etcd with a restore; ARGS goes to bench-import.sh
+bench-import: $(B)/bin/pbftctl
+	scripts/deps.sh build etcd
+	PBFT_BIN=$(B)/bin selftests/etcd/bench-import.sh $(ARGS)

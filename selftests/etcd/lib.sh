@@ -124,14 +124,16 @@ cases()
 	[ $status -eq 0 ] || ok 1 "$script ends with status $status"
 }
 
-# Start one member of etcd, and set $etcd to its endpoint.
+# start_etcd [OPTION...]: start one member of etcd, and set $etcd to its endpoint, and $etcd_pid
 start_etcd()
 {
 	etcd=127.0.0.1:$((port + 1))
+	: >etcd.log
 	"${ETCD:-etcd}" --data-dir etcd.data --listen-client-urls "http://$etcd" \
 		--advertise-client-urls "http://$etcd" \
 		--listen-peer-urls "http://127.0.0.1:$((port + 2))" \
-		>etcd.log 2>&1 &
+		"$@" >etcd.log 2>&1 &
+	etcd_pid=$!
 	pids="$pids $!"
 	within 60 grep -q 'ready to serve' etcd.log ||
 		bail "etcd does not start: $(tail -n 1 etcd.log)"

@@ -7,6 +7,7 @@
 
 #include "../unit/tap.h"
 #include "direct.h"
+#include "store/format.h"
 
 #define OTHER	101	/* id of a client that sends raw operations, bypassing the library */
 #define ALL	.key = { "", 1 }, .end = { "", 1 }
@@ -85,6 +86,60 @@ static void large_requests(void)
 	ok(right, "more large requests than upload slots complete");
 	pbft_mvcc_set_memory_limit(direct.m, 1000000);
 	ok(GET("large", .end = TEXT("m")) == -EFBIG, "a result above the client's memory limit fails");
+	direct_close();
+}
+
+/* Run a transaction with two branches of @count times @rq, and as many comparisons that hold. */
+static int long_txn(struct pbft_mvcc_request rq, u32 count)
+{
+	static struct pbft_mvcc_request list[PBFT_MVCC_LONG_LIST_MAX + 1];
+	static struct pbft_mvcc_compare compares[ARRAY_SIZE(list)];
+
+	for (u32 i = 0; i < count; i++) {
+		list[i] = rq;
+		list[i].key = (struct pbft_slice){ bytes + i, 8 };
+		compares[i] = (struct pbft_mvcc_compare){ .field = PBFT_MVCC_VERSION, .key = TEXT("none") };
+	}
+	return CALL(PBFT_MVCC_TXN, .compares = compares, .n_compares = count, .success = list,
+		    .n_success = count, .failure = list, .n_failure = count);
+}
+
+static bool all_have_value(u32 len)
+{
+	bool right = direct_response->n_responses == PBFT_MVCC_LONG_LIST_MAX;
+
+	for (u32 i = 0; right && i < PBFT_MVCC_LONG_LIST_MAX; i++)
+		right = direct_response->responses[i].n_kvs &&
+			is_value(direct_response->responses[i].kvs, bytes, len);
+	return right;
+}
+
+static void long_lists(void)
+{
+	const struct pbft_mvcc_request put = { PBFT_MVCC_PUT, .value = { bytes, 500 } };
+	static struct pbft_mvcc_request gets[PBFT_MVCC_LONG_LIST_MAX];
+	struct pbft_mvcc_request halves[2];
+	int others = 0;
+
+	for (u32 i = 0; i < ARRAY_SIZE(gets); i++)
+		gets[i] = (struct pbft_mvcc_request){ PBFT_MVCC_RANGE, .key = TEXT("a") };
+	halves[0] = (struct pbft_mvcc_request){ PBFT_MVCC_TXN, .success = gets, .n_success = 511 };
+	halves[1] = halves[0];
+	direct_open(1u << 30);
+	direct.order_reads = true;
+	pbft_mvcc_submit(direct.m, gets, 0, count_done, &others);
+	ok(CALL(PBFT_MVCC_TXN, .success = gets, .n_success = 129) == PBFT_MVCC_TOO_MANY_OPS && others == 1,
+	   "a long list is refused before cluster version 4, but not the request beside it");
+	direct.order_reads = false;
+	pbft_store_enable_version(direct.st, 4);
+	ok(!long_txn(put, 1024) && direct_response->revision == 2, "afterwards 1024 puts take one revision");
+	ok(!long_txn(gets[0], 1024) && all_have_value(500), "1024 ranges return their values");
+	ok(!long_txn((struct pbft_mvcc_request){ PBFT_MVCC_DELETE, .flags = PBFT_MVCC_PREV_KV }, 1024) &&
+	   all_have_value(500), "and 1024 deletions the previous ones");
+	ok(long_txn(put, 1025) == PBFT_MVCC_TOO_MANY_OPS, "a list of 1025 is refused");
+	ok(!CALL(PBFT_MVCC_TXN, .success = halves, .n_success = 2), "nested branches may run 1024 requests");
+	halves[1].n_success++;
+	ok(CALL(PBFT_MVCC_TXN, .success = halves, .n_success = 2) == PBFT_MVCC_TOO_MANY_OPS, "but no more");
 	direct_close();
 }
 
@@ -384,6 +439,7 @@ int main(void)
 	for (size_t i = 0; i < sizeof(bytes); i++)
 		bytes[i] = random_below(256);
 	large_requests();
+	long_lists();
 	raw_operations();
 	many_keys();
 	packed_ranges();

@@ -88,6 +88,9 @@ static int read_header(struct reader *r)
 	const u8 *data;
 	int rc = fill(r, sizeof(*h));
 
+	if (!rc && pbft_snap_is_etcd(r->buf, r->len))
+		rc = pbft_snap_fail(r->err, -EBADMSG, "%s: a snapshot of etcd cannot be read from a pipe: save it in a file",
+				    r->f->name);
 	if (!rc && (!r->len || memcmp(r->buf, PBFT_SNAP_MAGIC, min(r->len, sizeof(h->magic)))))
 		rc = pbft_snap_fail(r->err, -EBADMSG, "%s: %s", r->f->name,
 				    r->len ? "this is not a snapshot file" : "the file is empty");
@@ -247,12 +250,12 @@ static int read_trailer(struct reader *r)
 int pbft_snap_read(const struct pbft_snap_file *f, struct pbft_snap_consumer *c,
 		   struct pbft_snap_info *info, char *err)
 {
-	struct reader r = {
-		.f = f, .consumer = c, .info = info, .err = err, .service = "kv",
-		.buf = malloc(BUFFER),
-	};
+	struct reader r = { .f = f, .consumer = c, .info = info, .err = err, .service = "kv" };
 	int rc;
 
+	if (f->import)
+		return f->import(f, c, info, err);
+	r.buf = malloc(BUFFER);
 	memset(info, 0, sizeof(*info));
 	rc = r.buf ? read_header(&r) : no_memory(&r);
 	rc = rc ?: read_records(&r) ?: read_trailer(&r);

@@ -324,11 +324,9 @@ static int drop_offers(struct pbft_store *st)
 static int set_version(struct restore *r, const struct pbft_snap_info *info,
 		       const struct pbft_members *m)
 {
-	if (begins_upgraded(r))
+	if (begins_upgraded(r) || (r->st->summed && info->enabled >= PBFT_VERSION_PROPOSED_TIME))
 		return store_failed(r, pbft_store_enable_version(r->st, PBFT_VERSION_MVCC_SCALE) ?:
 				       pbft_wall_clock_distrust(r->st, info->head.time));
-	if (r->st->summed && info->enabled >= PBFT_VERSION_PROPOSED_TIME)
-		return store_failed(r, pbft_wall_clock_distrust(r->st, info->head.time));
 	if (!info->enabled || r->st->summed)
 		return 0;
 	if (m->rules || (r->exceeds_old_mvcc && !strcmp(info->service, "mvcc")))

@@ -9,11 +9,17 @@
 #include "store/origin.h"
 #include "store/service_ops.h"
 
+struct pbft_snap_consumer;
+struct pbft_snap_info;
+
 /* A snapshot file is read or written once, sequentially, so it may be a pipe. */
 struct pbft_snap_file {
 	int fd;
 	const char *name;		/* file name for error messages */
 	void (*progress)(void);		/* optional; called for each record */
+	/* For a file in another program's format, this takes the place of pbft_snap_read(). */
+	int (*import)(const struct pbft_snap_file *f, struct pbft_snap_consumer *c,
+		      struct pbft_snap_info *info, char *err);
 };
 
 struct pbft_snap_info {
@@ -33,7 +39,17 @@ struct pbft_snap_info {
 	/* @origin and @members are set only when a file is read, not when it is saved. */
 	struct pbft_origin origin;
 	struct pbft_members members;
+	/* This is all zero unless the file is a database of etcd. */
+	struct {
+		u64 revision, keys, leases, users_and_roles;
+	} etcd;
 };
+
+/* Are these the first @len bytes of a database of etcd? */
+static inline bool pbft_snap_is_etcd(const u8 *start, size_t len)
+{
+	return len >= 20 && !memcmp(start + 16, "\xed\xda\x0c\xed", 4);
+}
 
 void pbft_snap_info_free(struct pbft_snap_info *info);
 

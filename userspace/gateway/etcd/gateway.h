@@ -92,7 +92,7 @@ enum size_class {
 struct gateway {
 	struct pbft_client *client;
 	struct pbft_mvcc *mvcc;
-	u32 id;
+	u32 id, max_txn_ops;
 	u64 cluster_id;
 	u64 timeout, progress_interval, retention;	/* all three in ns */
 	const char *advertise;

@@ -90,9 +90,10 @@ static int from_condition(struct pbft_mvcc_compare *c, const Pb__Condition *m)
 	return 0;
 }
 
-static int from_txn(struct pbft_mvcc_request *rq, const struct Pb__Txn *m, struct scratch *s);
+static int from_txn(struct pbft_mvcc_request *rq, const struct Pb__Txn *m, u32 most,
+		    struct scratch *s);
 
-static int from_op(struct pbft_mvcc_request *rq, const Pb__Op *m, struct scratch *s)
+static int from_op(struct pbft_mvcc_request *rq, const Pb__Op *m, u32 most, struct scratch *s)
 {
 	switch (m->kind_case) {
 	case PB__OP__KIND_REQUEST_RANGE:
@@ -102,21 +103,21 @@ static int from_op(struct pbft_mvcc_request *rq, const Pb__Op *m, struct scratch
 	case PB__OP__KIND_REQUEST_DELETE_RANGE:
 		return from_delete(rq, m->request_delete_range);
 	case PB__OP__KIND_REQUEST_TXN:
-		return from_txn(rq, m->request_txn, s);
+		return from_txn(rq, m->request_txn, most, s);
 	default:
 		/* etcd returns this error for a transaction entry that holds no request. */
 		return PBFT_MVCC_KEY_NOT_FOUND;
 	}
 }
 
-static int from_txn(struct pbft_mvcc_request *rq, const Pb__Txn *m, struct scratch *s)
+/* No list of the transaction may have more than @most entries. */
+static int from_txn(struct pbft_mvcc_request *rq, const Pb__Txn *m, u32 most, struct scratch *s)
 {
 	struct pbft_mvcc_compare *compares;
 	struct pbft_mvcc_request *ops;
 	int err = 0;
 
-	if (m->n_compare > PBFT_MVCC_LIST_MAX || m->n_success > PBFT_MVCC_LIST_MAX ||
-	    m->n_failure > PBFT_MVCC_LIST_MAX)
+	if (m->n_compare > most || m->n_success > most || m->n_failure > most)
 		return PBFT_MVCC_TOO_MANY_OPS;
 	compares = scratch_alloc(s, m->n_compare, sizeof(*compares));
 	ops = scratch_alloc(s, m->n_success + m->n_failure, sizeof(*ops));
@@ -130,9 +131,9 @@ static int from_txn(struct pbft_mvcc_request *rq, const Pb__Txn *m, struct scrat
 	for (size_t i = 0; !err && i < m->n_compare; i++)
 		err = from_condition(&compares[i], m->compare[i]);
 	for (size_t i = 0; !err && i < m->n_success; i++)
-		err = from_op(ops++, m->success[i], s);
+		err = from_op(ops++, m->success[i], most, s);
 	for (size_t i = 0; !err && i < m->n_failure; i++)
-		err = from_op(ops++, m->failure[i], s);
+		err = from_op(ops++, m->failure[i], most, s);
 	return err;
 }
 
@@ -272,7 +273,7 @@ void kv_txn(struct call *call, const void *request)
 	struct pbft_mvcc_request rq;
 	struct scratch s = { 0 };
 
-	submit(call, &rq, from_txn(&rq, request, &s));
+	submit(call, &rq, from_txn(&rq, request, call->conn->g->max_txn_ops, &s));
 	scratch_free(&s);
 }
 

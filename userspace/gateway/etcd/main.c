@@ -31,12 +31,16 @@ static const char usage[] =
 "      --auto-compaction-retention TIME\n"
 "                       discard history older than TIME, in hours if it has no unit;\n"
 "                       default 0, which keeps all history\n"
+"      --max-txn-ops N  the most operations in a list of a transaction; default 128;\n"
+"                       the cluster accepts at most 1024\n"
 "      --watch-progress-notify-interval TIME\n"
 "                       interval between progress notifications to idle watches that\n"
 "                       request them; default 5s\n"
 COMMON_USAGE;
 
-static struct gateway gateway = { .progress_interval = 5 * NSEC_PER_SEC };
+static struct gateway gateway = {
+	.progress_interval = 5 * NSEC_PER_SEC, .max_txn_ops = PBFT_MVCC_LIST_MAX,
+};
 static const char *tls_cert, *tls_key, *tls_client_ca;
 static struct values tls_client_names;
 
@@ -168,6 +172,7 @@ int main(int argc, char **argv)
 		{ "advertise-client-url", .parse = parse_url, .to = &g->advertise },
 		{ "auto-compaction-retention", .number = &g->retention,
 		  .range = TIME_IN(HOUR, 0, TIME_LIMIT) },
+		{ "max-txn-ops", .number32 = &g->max_txn_ops, .range = NUMBER(1, U32_MAX) },
 		{ "watch-progress-notify-interval", .number = &g->progress_interval,
 		  .range = SECONDS(0, TIME_LIMIT) },
 		COMMON_OPTIONS(&rt),

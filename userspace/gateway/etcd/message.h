@@ -16,7 +16,7 @@
  * accepts is within these limits.
  */
 #define MESSAGE_DEPTH_MAX	(2 * PBFT_MVCC_DEPTH_MAX + 2)
-#define MESSAGE_FIELDS_MAX	(16 * PBFT_MVCC_ENTRIES_MAX)
+#define MESSAGE_FIELDS_MAX	(16 * PBFT_MVCC_LONG_ENTRIES_MAX)
 
 /* ---- message.c ------------------------------------------------------------------- */
 

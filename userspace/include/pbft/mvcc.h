@@ -31,6 +31,12 @@ extern "C" {
 #define PBFT_MVCC_LIST_MAX	128	/* max. comparisons, or requests in one branch */
 /* Maximum number of comparisons and requests in a whole transaction, nested ones included. */
 #define PBFT_MVCC_ENTRIES_MAX	1024
+/*
+ * From cluster version 4 on, these replace the two limits above. The branches that one execution
+ * takes may have PBFT_MVCC_LONG_LIST_MAX requests together.
+ */
+#define PBFT_MVCC_LONG_LIST_MAX		1024
+#define PBFT_MVCC_LONG_ENTRIES_MAX	4096
 #define PBFT_MVCC_DEPTH_MAX	32	/* deepest nesting of transactions */
 #define PBFT_MVCC_LEASE_KEYS_MAX	(1 << 24)	/* max. keys attached to one lease */
 /* Before cluster version 3, the most keys that one request may delete, or that a lease may have. */

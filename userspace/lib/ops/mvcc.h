@@ -38,6 +38,7 @@ enum mvcc_opcode {
 /* Large values are read and uploaded in pieces of this many bytes. */
 #define MVCC_PIECE	(56 * 1024)
 #define MVCC_UPLOADS	4		/* concurrent uploads per client */
+#define MVCC_LONG_LIST	255		/* this length of a list is followed by the real one(2) */
 #define MVCC_PACK_MAX	64		/* max. requests in one MVCC_OP_REQUESTS */
 /*
  * The bounds of a key range are truncated to this many bytes. All keys are shorter, so the range

@@ -193,7 +193,8 @@ static int send_directly(struct mvcc_call *c)
 	if (c->rq.type > PBFT_MVCC_TXN)
 		return mvcc_admin_send(c);
 	return mvcc_send(&c->task, c->encoded.writes ? MVCC_ORDERED : MVCC_READ,
-			 MVCC_OP_REQUESTS | c->encoded.long_keys, &c->encoded.w, executed, NULL);
+			 MVCC_OP_REQUESTS | c->encoded.long_keys | c->encoded.alone, &c->encoded.w,
+			 executed, NULL);
 }
 
 void mvcc_call_restart(struct mvcc_call *c)

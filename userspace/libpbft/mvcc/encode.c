@@ -8,7 +8,7 @@
 struct encoder {
 	struct pbft_kv_writer w;
 	u32 entries, key_max;
-	bool writes;
+	bool writes, long_list;
 	u8 long_keys;
 };
 
@@ -47,7 +47,7 @@ static int check_fields(struct encoder *e, struct pbft_slice key, struct pbft_sl
 {
 	if (!is_slice(key) || !is_slice(end) || !is_slice(value))
 		return -EINVAL;
-	if (++e->entries > PBFT_MVCC_ENTRIES_MAX)
+	if (++e->entries > PBFT_MVCC_LONG_ENTRIES_MAX)
 		return PBFT_MVCC_TOO_MANY_OPS;
 	if (value.len > PBFT_MVCC_VALUE_MAX)
 		return PBFT_MVCC_TOO_LARGE;
@@ -75,8 +75,13 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 
 static int encode_count(struct encoder *e, const void *array, size_t count)
 {
-	mvcc_put(&e->w, count, 1);
-	return count > PBFT_MVCC_LIST_MAX ? PBFT_MVCC_TOO_MANY_OPS : count && !array ? -EINVAL : 0;
+	const bool is_long = count > PBFT_MVCC_LIST_MAX;
+
+	if (is_long)
+		mvcc_put(&e->w, MVCC_LONG_LIST, 1);
+	mvcc_put(&e->w, count, 1 + is_long);
+	e->long_list |= is_long;
+	return count > PBFT_MVCC_LONG_LIST_MAX ? PBFT_MVCC_TOO_MANY_OPS : count && !array ? -EINVAL : 0;
 }
 
 static int encode_branch(struct encoder *e, const struct pbft_mvcc_request *rq, size_t count,
@@ -93,7 +98,7 @@ static int encode_txn(struct encoder *e, const struct pbft_mvcc_request *rq, u32
 {
 	int err = encode_count(e, rq->compares, rq->n_compares);
 
-	if (++e->entries > PBFT_MVCC_ENTRIES_MAX || depth > PBFT_MVCC_DEPTH_MAX)
+	if (++e->entries > PBFT_MVCC_LONG_ENTRIES_MAX || depth > PBFT_MVCC_DEPTH_MAX)
 		return PBFT_MVCC_TOO_MANY_OPS;
 	for (size_t i = 0; !err && i < rq->n_compares; i++)
 		err = encode_compare(e, &rq->compares[i]);
@@ -150,7 +155,10 @@ int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, u
 	if (!e.w.out)
 		return -ENOMEM;
 	encode_request(&e, rq, 0);
-	*out = (struct mvcc_encoding){ e.w, e.writes, e.long_keys };
+	*out = (struct mvcc_encoding){
+		e.w, e.writes, e.long_keys,
+		e.long_list || e.entries > PBFT_MVCC_ENTRIES_MAX ? MVCC_ALONE : 0,
+	};
 	return 0;
 }
 

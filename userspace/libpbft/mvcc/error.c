@@ -10,7 +10,7 @@ static const char *const messages[] = {
 	[PBFT_MVCC_TOO_LARGE] =
 		"the request is too large: the limit is 1.5 MiB (1572864 bytes) of values, plus 16 KiB for the rest of the request",
 	[PBFT_MVCC_TOO_MANY_OPS] =
-		"the transaction has too many operations: the limits are 128 in a list, 1024 in all, and a depth of 32",
+		"the transaction has too many operations: the limits are 1024 in a list or in one execution, 4096 in all (128 and 1024 before cluster version 4), and a depth of 32",
 	[PBFT_MVCC_TOO_MANY_KEYS] =
 		"the request covers too many keys: it may compare a million, and delete 16384 in all, apart from one large range (which needs cluster version 3)",
 	[PBFT_MVCC_DUPLICATE_KEY] = "the transaction puts a key that it also puts or deletes elsewhere",

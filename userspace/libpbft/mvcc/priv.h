@@ -86,6 +86,8 @@ void mvcc_task_end(struct mvcc_task *t);
 
 /* Add this to an opcode to send the operation with MVCC_MAGIC_LONG. */
 #define MVCC_LONG	0x80
+/* Add this if the service may refuse the request for its size, and with it the whole operation. */
+#define MVCC_ALONE	0x40
 
 /*
  * Queue an operation of @opcode with a copy of its @fields. @fn gets its result. With
@@ -161,6 +163,7 @@ struct mvcc_encoding {
 	struct pbft_kv_writer w;	/* the caller frees w.out */
 	bool writes;
 	u8 long_keys;			/* MVCC_LONG or 0 */
+	u8 alone;			/* MVCC_ALONE or 0 */
 };
 
 /* Check a RANGE, PUT, DELETE or TXN request, and encode it for keys of up to @key_max bytes. */

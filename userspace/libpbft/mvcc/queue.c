@@ -35,7 +35,7 @@ struct op {
 	struct list_head of_task;
 	/* The task that receives the result, or NULL if it has cancelled the operation. */
 	struct mvcc_task *task;
-	bool sent;
+	bool sent, alone;
 	bool cacheable;			/* it may be sent in a packed READ */
 	u8 magic, opcode;
 	mvcc_reply_fn *fn;
@@ -232,7 +232,8 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct p
 		return -ENOMEM;
 	*op = (struct op){
 		.task = t, .magic = opcode & MVCC_LONG ? MVCC_MAGIC_LONG : MVCC_MAGIC,
-		.opcode = opcode & ~MVCC_LONG, .fn = fn, .arg = arg, .len = fields->len,
+		.opcode = opcode & ~(MVCC_LONG | MVCC_ALONE), .alone = opcode & MVCC_ALONE,
+		.fn = fn, .arg = arg, .len = fields->len,
 	};
 	op->cacheable = opcode == MVCC_OP_REQUESTS &&
 			mvcc_reads_one_key((struct mvcc_reader){ fields->out, fields->len, false });
@@ -257,6 +258,8 @@ static size_t pack_limit(const struct pbft_client *c, enum mvcc_mode way)
 /* Return an upper bound on the number of comparisons and requests in @op. */
 static u32 entries_of(const struct op *op)
 {
+	if (op->alone)
+		return PBFT_MVCC_LONG_ENTRIES_MAX;
 	return op->fields[0] == PBFT_MVCC_TXN ? op->len / ENTRY_MIN : 1;
 }
 

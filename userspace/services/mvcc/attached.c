@@ -9,7 +9,7 @@
 #define PREFIX		9	/* the record's type and the lease id */
 #define BEGINNING	(PBFT_MVCC_KEY_MAX - PBFT_DIGEST_LEN)
 
-static struct mvcc_key *record_key(struct mvcc_key *k, u64 lease, struct pbft_slice key)
+struct mvcc_key *mvcc_attached_key(struct mvcc_key *k, u64 lease, struct pbft_slice key)
 {
 	struct pbft_digest digest;
 
@@ -24,7 +24,7 @@ int mvcc_attached_set(struct mvcc *m, u64 lease, struct pbft_slice key, bool att
 {
 	struct mvcc_key k;
 
-	record_key(&k, lease, key);
+	mvcc_attached_key(&k, lease, key);
 	return attached ? mvcc_store(m, &k, key.data, mvcc_is_long(key) ? key.len : 0) :
 			  mvcc_erase(m, &k);
 }
@@ -40,7 +40,7 @@ int mvcc_attached_start(struct mvcc *m, struct mvcc_attached *a, u64 lease, stru
 
 	a->lease = lease;
 	from.len -= after;
-	err = mvcc_scan(m, &a->pairs, record_key(&a->from, lease, from), PREFIX);
+	err = mvcc_scan(m, &a->pairs, mvcc_attached_key(&a->from, lease, from), PREFIX);
 	a->pairs.inclusive = !after || !m->v3;
 	return err;
 }
@@ -110,7 +110,7 @@ int mvcc_attached_remain(struct mvcc *m, const struct mvcc_deletion *d,
 	struct pbft_slice name;
 	MDB_val key, value;
 
-	record_key(&done, lease, mvcc_truncate(from, from.len - !!from.len));
+	mvcc_attached_key(&done, lease, mvcc_truncate(from, from.len - !!from.len));
 	for (u8 type = done.b[0]; type <= MVCC_ATTACHED_LONG; type++) {
 		int err;
 

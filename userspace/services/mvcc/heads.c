@@ -28,14 +28,14 @@ static u32 part_start(u32 level)
 	return level ? PBFT_MVCC_KEY_MAX + (level - 1) * PART : 0;
 }
 
-static bool has_link(struct pbft_slice key, u32 level)
+bool mvcc_has_link(struct pbft_slice key, u32 level)
 {
 	return key.len > part_start(level + 1);
 }
 
 /* Build the key of the head or link that @key has in @node. */
-static struct mvcc_key *record_key(struct mvcc_key *k, struct mvcc_pos node, u32 level,
-				   struct pbft_slice key)
+struct mvcc_key *mvcc_head_key(struct mvcc_key *k, struct mvcc_pos node, u32 level,
+			       struct pbft_slice key)
 {
 	const u32 start = part_start(level), end = min_t(size_t, key.len, part_start(level + 1));
 
@@ -44,7 +44,7 @@ static struct mvcc_key *record_key(struct mvcc_key *k, struct mvcc_pos node, u32
 	else
 		mvcc_key(k, MVCC_HEAD);
 	mvcc_key_bytes(k, (struct pbft_slice){ (const u8 *)key.data + start, end - start });
-	return has_link(key, level) ? mvcc_key_number(k, 0, 1) : k;
+	return mvcc_has_link(key, level) ? mvcc_key_number(k, 0, 1) : k;
 }
 
 static struct mvcc_pos node_of(const struct link *l)
@@ -56,7 +56,7 @@ static struct mvcc_pos node_of(const struct link *l)
 static int follow(struct mvcc *m, struct pbft_slice key, u32 level, struct link *l,
 		  struct mvcc_key *k)
 {
-	return mvcc_load_numbers(m, record_key(k, node_of(l), level, key), (u64 *)l, LINK_NUMBERS);
+	return mvcc_load_numbers(m, mvcc_head_key(k, node_of(l), level, key), (u64 *)l, LINK_NUMBERS);
 }
 
 int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v)
@@ -67,9 +67,9 @@ int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v)
 	u32 level = 0;
 	int err = 0;
 
-	while (!err && has_link(key, level))
+	while (!err && mvcc_has_link(key, level))
 		err = follow(m, key, level++, &l, &k);
-	err = err ?: mvcc_load(m, record_key(&k, node_of(&l), level, key), &value);
+	err = err ?: mvcc_load(m, mvcc_head_key(&k, node_of(&l), level, key), &value);
 	*v = (struct mvcc_version){ 0 };
 	return err == -ENOENT ? 0 : err ?: mvcc_decode_head(m, &value, v);
 }
@@ -84,7 +84,7 @@ static int update_links(struct mvcc *m, struct pbft_slice key, const struct link
 	struct link l = { 0 };
 	u32 level;
 
-	for (level = 0; has_link(key, level); level++) {
+	for (level = 0; mvcc_has_link(key, level); level++) {
 		int err = follow(m, key, level, &l, k);
 
 		if (err && err != -ENOENT)
@@ -96,7 +96,7 @@ static int update_links(struct mvcc *m, struct pbft_slice key, const struct link
 		if (err)
 			return err;
 	}
-	record_key(k, node_of(&l), level, key);
+	mvcc_head_key(k, node_of(&l), level, key);
 	return 0;
 }
 
@@ -142,7 +142,7 @@ static int seek(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice key)
 {
 	mvcc_walk_end(w);
 	w->work += 2 * MVCC_SEEK;
-	return mvcc_scan(m, &w->pairs, record_key(&w->from, w->node[w->level], w->level, key),
+	return mvcc_scan(m, &w->pairs, mvcc_head_key(&w->from, w->node[w->level], w->level, key),
 			 w->level ? NODE_PREFIX : 1);
 }
 
@@ -193,7 +193,7 @@ static int full_key(struct mvcc *m, struct mvcc_walk *w, const MDB_val *k, struc
 		return mvcc_damaged(m);
 	memcpy(w->key + start, key->data, key->len);
 	*key = (struct pbft_slice){ w->key, start + key->len };
-	return has_link(*key, w->level) && w->key[key->len - 1] ? mvcc_damaged(m) : 0;
+	return mvcc_has_link(*key, w->level) && w->key[key->len - 1] ? mvcc_damaged(m) : 0;
 }
 
 int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
@@ -220,7 +220,7 @@ int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 		w->ended = ret <= 0;
 		if (w->ended)
 			return ret;
-		if (!has_link(*key, w->level))
+		if (!mvcc_has_link(*key, w->level))
 			return mvcc_decode_head(m, &value, v) ?: 1;
 		ret = descend(m, w, &value);
 	}

@@ -10,10 +10,6 @@
  */
 #include "mvcc.h"
 
-#define METADATA_SIZE	36
-/* The size of an encoded event, without its key and value. */
-#define EVENT_SIZE	(METADATA_SIZE + 8 + 2 * 12 + 4)
-
 static void get_metadata(struct mvcc_reader *r, struct mvcc_version *v)
 {
 	v->create = mvcc_get(r, 8);
@@ -33,6 +29,12 @@ static void put_metadata(struct pbft_kv_writer *w, const struct mvcc_version *v)
 	mvcc_put(w, v->vlen, 4);
 }
 
+void mvcc_encode_head(struct pbft_kv_writer *w, const struct mvcc_version *v)
+{
+	mvcc_put_pos(w, v->pos);
+	put_metadata(w, v);
+}
+
 int mvcc_decode_head(struct mvcc *m, const MDB_val *value, struct mvcc_version *v)
 {
 	struct mvcc_reader r = { value->mv_data, value->mv_size, false };
@@ -43,9 +45,19 @@ int mvcc_decode_head(struct mvcc *m, const MDB_val *value, struct mvcc_version *
 }
 
 /* Return how many bytes of its value an event holds. A record has no room for both maximums. */
-static u32 inline_bytes(struct pbft_slice key, u32 vlen)
+u32 mvcc_inline_bytes(struct pbft_slice key, u32 vlen)
 {
 	return mvcc_is_long(key) && key.len + vlen > MVCC_PIECE ? 0 : min_t(u32, vlen, MVCC_PIECE);
+}
+
+void mvcc_encode_event(struct pbft_kv_writer *w, const struct mvcc_event *e)
+{
+	put_metadata(w, &e->v);
+	mvcc_put(w, e->batch, 8);
+	mvcc_put_pos(w, e->prev);
+	mvcc_put_pos(w, e->jump);
+	mvcc_put_string(w, e->key);
+	mvcc_put_bytes(w, e->piece.data, e->piece.len);
 }
 
 int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
@@ -59,7 +71,7 @@ int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 	e->prev = mvcc_get_pos(&r);
 	e->jump = mvcc_get_pos(&r);
 	e->key = mvcc_get_string(&r);
-	e->piece = mvcc_get_bytes(&r, inline_bytes(e->key, e->v.vlen));
+	e->piece = mvcc_get_bytes(&r, mvcc_inline_bytes(e->key, e->v.vlen));
 	if (!mvcc_get_done(&r) || e->key.len > PBFT_MVCC_LONG_KEY_MAX ||
 	    !mvcc_before(e->prev, e->v.pos) || !mvcc_before(e->jump, e->v.pos))
 		return mvcc_damaged(m);
@@ -70,7 +82,7 @@ int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
  * From cluster version 4 on, the key of a new event ends with a byte that puts it in the same page as
  * its neighbours (store/tree/merkle.c). Older events keep their keys.
  */
-static struct mvcc_key *event_key(struct mvcc_key *k, struct mvcc_pos pos, bool in_sequence)
+struct mvcc_key *mvcc_event_key(struct mvcc_key *k, struct mvcc_pos pos, bool in_sequence)
 {
 	return mvcc_key_number(mvcc_key_pos(k, MVCC_EVENT, pos), PBFT_EVENT_MARK, in_sequence);
 }
@@ -78,10 +90,10 @@ static struct mvcc_key *event_key(struct mvcc_key *k, struct mvcc_pos pos, bool 
 int mvcc_find_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_key *k, struct mvcc_event *e)
 {
 	MDB_val value;
-	int err = mvcc_load(m, event_key(k, pos, m->v4), &value);
+	int err = mvcc_load(m, mvcc_event_key(k, pos, m->v4), &value);
 
 	if (err == -ENOENT && m->v4)
-		err = mvcc_load(m, event_key(k, pos, false), &value);
+		err = mvcc_load(m, mvcc_event_key(k, pos, false), &value);
 	return err ?: mvcc_decode_event(m, &(MDB_val){ k->len, k->b }, &value, e);
 }
 
@@ -229,20 +241,15 @@ static int find_jump(struct mvcc *m, const struct mvcc_version *old, struct mvcc
 static int store_event(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
 		       const struct mvcc_version *v, const u8 *value, u64 batch)
 {
-	const u32 held = inline_bytes(key, v->vlen);
-	u8 record[EVENT_SIZE + PBFT_MVCC_KEY_MAX + MVCC_PIECE];
+	const u32 held = mvcc_inline_bytes(key, v->vlen);
+	struct mvcc_event e = { *v, batch, old->pos, .key = key, .piece = { value, held } };
+	u8 record[MVCC_EVENT_MAX];
 	struct pbft_kv_writer w = { record, sizeof(record), 0 };
-	struct mvcc_pos jump;
 	struct mvcc_key k;
-	int err = find_jump(m, old, &jump);
+	int err = find_jump(m, old, &e.jump);
 
-	put_metadata(&w, v);
-	mvcc_put(&w, batch, 8);
-	mvcc_put_pos(&w, old->pos);
-	mvcc_put_pos(&w, jump);
-	mvcc_put_string(&w, key);
-	mvcc_put_bytes(&w, value, held);
-	event_key(&k, v->pos, m->v4);
+	mvcc_encode_event(&w, &e);
+	mvcc_event_key(&k, v->pos, m->v4);
 	err = err ?: pbft_op_put_new(m->op, k.b, k.len, record, w.len);
 	err = min(err, 0);
 	for (u32 at = held; !err && at < v->vlen; at += MVCC_PIECE) {
@@ -255,13 +262,12 @@ static int store_event(struct mvcc *m, struct pbft_slice key, const struct mvcc_
 static int store_version(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
 			 const struct mvcc_version *v, const struct pbft_slice *value, u64 batch)
 {
-	u8 head[12 + METADATA_SIZE];
+	u8 head[12 + MVCC_METADATA_SIZE];
 	struct pbft_kv_writer w = { head, sizeof(head), 0 };
 	bool existed;
 	int err;
 
-	mvcc_put_pos(&w, v->pos);
-	put_metadata(&w, v);
+	mvcc_encode_head(&w, v);
 	err = store_event(m, key, old, v, value ? value->data : NULL, batch) ?:
 	      mvcc_store_head(m, key, old, v, (struct pbft_slice){ head, w.len });
 	if (err)

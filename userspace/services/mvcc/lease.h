@@ -35,6 +35,7 @@ void mvcc_write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl);
 
 /* ---- attached.c ---------------------------------------------------------------------- */
 
+struct mvcc_key *mvcc_attached_key(struct mvcc_key *k, u64 lease, struct pbft_slice key);
 int mvcc_attached_set(struct mvcc *m, u64 lease, struct pbft_slice key, bool attached);
 
 /* Iterates over the keys of a lease: first the short ones in key order, and then the long ones. */

@@ -240,6 +240,13 @@ struct mvcc_event {
 	struct pbft_slice piece;
 };
 
+#define MVCC_METADATA_SIZE	36
+#define MVCC_EVENT_MAX		(MVCC_METADATA_SIZE + 8 + 2 * 12 + 4 + PBFT_MVCC_KEY_MAX + MVCC_PIECE)
+
+struct mvcc_key *mvcc_event_key(struct mvcc_key *k, struct mvcc_pos pos, bool in_sequence);
+u32 mvcc_inline_bytes(struct pbft_slice key, u32 vlen);
+void mvcc_encode_head(struct pbft_kv_writer *w, const struct mvcc_version *v);
+void mvcc_encode_event(struct pbft_kv_writer *w, const struct mvcc_event *e);
 int mvcc_decode_head(struct mvcc *m, const MDB_val *value, struct mvcc_version *v);
 int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 		      struct mvcc_event *e);
@@ -281,6 +288,9 @@ int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume);
 
 #define MVCC_LEVELS	9	/* the longest key is split into this many parts */
 
+bool mvcc_has_link(struct pbft_slice key, u32 level);
+struct mvcc_key *mvcc_head_key(struct mvcc_key *k, struct mvcc_pos node, u32 level,
+			       struct pbft_slice key);
 /* Get the newest stored version of @key. mvcc_exists() tells whether it is still current. */
 int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v);
 /* Replace the head @old of @key by @v, which is encoded in @record. */
@@ -435,12 +445,14 @@ static inline bool mvcc_is_write(const struct mvcc_entry *e)
 }
 
 struct mvcc_requests {
-	struct mvcc_entry entry[PBFT_MVCC_ENTRIES_MAX];
+	struct mvcc_entry entry[PBFT_MVCC_LONG_ENTRIES_MAX];
 	u32 count, key_max;
+	bool long_lists;
+	u32 path;		/* the most requests that one execution runs */
 	u32 denied;		/* how many top-level requests have such a part */
 };
 
-int mvcc_parse(struct mvcc_requests *rq, struct mvcc_reader *r, u32 key_max);
+int mvcc_parse(const struct mvcc *m, struct mvcc_requests *rq, struct mvcc_reader *r);
 /*
  * Refuse the transaction at @index if one execution of it could put a key twice, or both put and
  * delete it.

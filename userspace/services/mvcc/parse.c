@@ -11,7 +11,7 @@ static struct mvcc_entry *add_entry(struct mvcc_requests *rq)
 {
 	struct mvcc_entry *e = &rq->entry[rq->count];
 
-	if (rq->count == PBFT_MVCC_ENTRIES_MAX)
+	if (rq->count == (rq->long_lists ? PBFT_MVCC_LONG_ENTRIES_MAX : PBFT_MVCC_ENTRIES_MAX))
 		return NULL;
 	*e = (struct mvcc_entry){ .end = ++rq->count };
 	return e;
@@ -59,10 +59,12 @@ static int parse_put(struct mvcc_entry *e, struct mvcc_reader *r, u32 key_max)
 static int parse_list(struct mvcc_requests *rq, struct mvcc_reader *r, u32 depth,
 		      int (*parse)(struct mvcc_requests *rq, struct mvcc_reader *r, u32 depth))
 {
-	const u32 count = mvcc_get(r, 1);
+	const u32 first = mvcc_get(r, 1);
+	const bool is_long = rq->long_lists && first == MVCC_LONG_LIST;
+	const u32 count = is_long ? mvcc_get(r, 2) : first;
 	int ret = r->bad ? PBFT_MVCC_MALFORMED : 0;
 
-	if (count > PBFT_MVCC_LIST_MAX || depth > PBFT_MVCC_DEPTH_MAX)
+	if (count > (is_long ? PBFT_MVCC_LONG_LIST_MAX : PBFT_MVCC_LIST_MAX) || depth > PBFT_MVCC_DEPTH_MAX)
 		return PBFT_MVCC_TOO_MANY_OPS;
 	for (u32 i = 0; !ret && i < count; i++)
 		ret = parse(rq, r, depth);
@@ -72,9 +74,11 @@ static int parse_list(struct mvcc_requests *rq, struct mvcc_reader *r, u32 depth
 static int parse_request(struct mvcc_requests *rq, struct mvcc_reader *r, u32 depth)
 {
 	struct mvcc_entry *e = add_entry(rq);
+	u32 other_path = ++rq->path;
 	int ret;
 
-	if (!e)
+	/* The results of all requests that run must fit in one reply. */
+	if (!e || rq->path > 1 + PBFT_MVCC_LONG_LIST_MAX)
 		return PBFT_MVCC_TOO_MANY_OPS;
 	e->type = mvcc_get(r, 1);
 	e->flags = mvcc_get(r, 1);
@@ -94,20 +98,24 @@ static int parse_request(struct mvcc_requests *rq, struct mvcc_reader *r, u32 de
 		e->success = rq->count;
 		ret = ret ?: parse_list(rq, r, depth + 1, parse_request);
 		e->failure = rq->count;
+		swap(rq->path, other_path);
 		ret = ret ?: parse_list(rq, r, depth + 1, parse_request);
 		e->end = rq->count;
+		rq->path = max(rq->path, other_path);
 		return ret;
 	default:
 		return PBFT_MVCC_MALFORMED;
 	}
 }
 
-int mvcc_parse(struct mvcc_requests *rq, struct mvcc_reader *r, u32 key_max)
+int mvcc_parse(const struct mvcc *m, struct mvcc_requests *rq, struct mvcc_reader *r)
 {
 	int ret = 0;
 
 	rq->count = 0;
-	rq->key_max = key_max;
+	rq->path = 0;
+	rq->key_max = m->key_max;
+	rq->long_lists = m->v4;
 	for (u32 packed = 0; !ret && (r->left || !packed); packed++)
 		ret = packed == MVCC_PACK_MAX ? PBFT_MVCC_TOO_MANY_OPS : parse_request(rq, r, 0);
 	return ret;

@@ -124,7 +124,8 @@ static int write_page(struct run *run, const struct mvcc_entry *e, struct mvcc_p
 	 * Reserve space in the result for this request, for the requests after it, and for the
 	 * transactions that enclose it.
 	 */
-	const u32 entries = 1 + run->rq->count - e->end + PBFT_MVCC_DEPTH_MAX;
+	const u32 entries = 1 + min_t(u32, run->rq->count - e->end, PBFT_MVCC_LONG_LIST_MAX) +
+			    PBFT_MVCC_DEPTH_MAX;
 
 	mvcc_put_pos(run->m->out, at);
 	return mvcc_write_page(run->m, &q,
@@ -290,7 +291,7 @@ static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
 int mvcc_op_requests(struct mvcc *m, struct mvcc_reader *r)
 {
 	struct mvcc_requests rq;
-	int ret = mvcc_parse(&rq, r, m->key_max);
+	int ret = mvcc_parse(m, &rq, r);
 
 	if (!ret)
 		mvcc_find_denied(m, &rq);

@@ -26,9 +26,9 @@ struct parser {
 	char *at;
 	enum section section;
 	bool has_keywords;
-	struct pbft_mvcc_compare compares[PBFT_MVCC_LIST_MAX];
-	struct pbft_mvcc_request requests[2][PBFT_MVCC_LIST_MAX];
-	u8 ends[2][PBFT_MVCC_LIST_MAX][PBFT_MVCC_LONG_KEY_MAX + 1];
+	struct pbft_mvcc_compare compares[PBFT_MVCC_LONG_LIST_MAX];
+	struct pbft_mvcc_request requests[2][PBFT_MVCC_LONG_LIST_MAX];
+	u8 ends[2][PBFT_MVCC_LONG_LIST_MAX][PBFT_MVCC_LONG_KEY_MAX + 1];
 	size_t count[3];
 };
 
@@ -195,8 +195,8 @@ static bool parse_line(struct parser *p)
 	if (p->section > ELSE)
 		return refuse(p, "a transaction has three sections, so it may have only two empty lines");
 	n = p->count[p->section]++;
-	if (n == PBFT_MVCC_LIST_MAX)
-		return refuse(p, "a section has at most 128 lines");
+	if (n == PBFT_MVCC_LONG_LIST_MAX)
+		return refuse(p, "a section has at most 1024 lines");
 	if (p->section == IF ? !parse_compare(p, &p->compares[n]) :
 	    !parse_request(p, &p->requests[p->section - 1][n], p->ends[p->section - 1][n]))
 		return false;

@@ -33,6 +33,8 @@ int lacks_members(struct database *db, bool *lacks);
 
 /* Open a snapshot file for reading; "-" is the standard input. */
 int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_file *f);
+/* If the snapshot is one of etcd, say what is imported, and what is not. */
+void describe_import(FILE *f, const struct pbft_snap_info *info);
 void print_warning(const char *text);
 
 #endif /* PBFT_TOOLS_PBFTCTL_BACKUP_DATABASE_H */

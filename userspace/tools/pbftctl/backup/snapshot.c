@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "database.h"
+#include "import/etcd.h"
 #include "lib/util/file.h"
 #include "snapshot/attest.h"
 #include "store/offline.h"
@@ -19,12 +20,26 @@
 int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_file *f)
 {
 	const bool input = !strcmp(path, "-");
+	u8 start[32];
 
 	*f = (struct pbft_snap_file){
 		.fd = input ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC),
 		.name = input ? "the standard input" : path, .progress = progress_record,
 	};
-	return f->fd < 0 ? failed(cmd, "%s: %s", f->name, strerror(errno)) : 0;
+	if (f->fd < 0)
+		return failed(cmd, "%s: %s", f->name, strerror(errno));
+	if (pread(f->fd, start, sizeof(start), 0) == sizeof(start) && pbft_snap_is_etcd(start, sizeof(start)))
+		f->import = pbft_etcd_import;
+	return 0;
+}
+
+void describe_import(FILE *f, const struct pbft_snap_info *info)
+{
+	if (info->etcd.users_and_roles)
+		print_warning("etcd's users and roles are not imported: every client of a gateway has the role of that gateway's key");
+	if (info->etcd.revision && !wants_json)
+		fprintf(f, "The file has etcd's revision %" PRIu64 ", with %" PRIu64 " keys and %" PRIu64 " leases; the history is left out.\n",
+			info->etcd.revision, info->etcd.keys, info->etcd.leases);
 }
 
 void print_warning(const char *text)
@@ -50,6 +65,11 @@ static struct json_object *info_json(const struct pbft_snap_info *info)
 	put_u64(o, "saved", info->saved);
 	hex_text(hex, info->root.b, PBFT_DIGEST_LEN);
 	put_string(o, "digest", hex);
+	if (info->etcd.revision) {
+		put_u64(o, "etcd_revision", info->etcd.revision);
+		put_u64(o, "etcd_keys", info->etcd.keys);
+		put_u64(o, "etcd_leases", info->etcd.leases);
+	}
 	return o;
 }
 
@@ -66,6 +86,7 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirme
 	char id[2 * PBFT_DIGEST_LEN + 1], root[2 * PBFT_DIGEST_LEN + 1];
 
 	progress_end();
+	describe_import(f, info);
 	if (wants_json) {
 		struct json_object *o = info_json(info), *list;
 
@@ -133,7 +154,7 @@ static int write_snapshot(struct database *db, struct pbft_store *st, bool check
 {
 	const bool piped = !strcmp(out->path, "-");
 	const struct pbft_snap_file f = {
-		out->file.fd, piped ? "the standard output" : out->path, progress_record,
+		out->file.fd, piped ? "the standard output" : out->path, .progress = progress_record,
 	};
 	struct pbft_snap_info info;
 	char err[PBFT_ERR_MAX];

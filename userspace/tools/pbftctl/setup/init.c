@@ -80,7 +80,8 @@ static int read_snapshot(struct init *in)
 		return usage_error(in->cmd, "the snapshot is of the service %s, not of %s, and a restore converts nothing: %s",
 				   saved, in->service, way_to_move(saved, in->service));
 	in->service = in->service ?: saved;
-	if (!in->snapshot.members.now)
+	describe_import(stdout, &in->snapshot);
+	if (!in->snapshot.members.now && !in->snapshot.etcd.revision)
 		print_warning("the snapshot does not list its clients, because the saved cluster had no administrators or had only just begun: register them by pbftctl change");
 	return 0;
 }
@@ -262,7 +263,7 @@ static void report(const struct init *in)
 		printf("  %s\n", in_dir(in, name));
 	}
 	printf("The cluster begins when all have joined. Then delete the copies of these bundles.\n");
-	if (in->from && in->retain)
+	if (in->from && in->retain && !in->snapshot.etcd.revision)
 		printf("It has Retain = %s, also for the history in the snapshot: --set changes that.\n",
 		       pbft_value_text(name, PBFT_VALUE_RETENTION, in->retain));
 	if (in->snapshot.members.now && in->retain && !in->snapshot.members.now->retain)
@@ -331,6 +332,7 @@ const struct command cmd_init = {
 	"  -o, --output DIR   a new directory for bundles and keys; default: cluster\n"
 	"  --service SERVICE  mvcc, the default; kv, redis, or exec:/PATH\n"
 	"  --set Key=Value    add a [Cluster] setting, such as Timeout=500ms; may be repeated\n"
-	"  --from SNAPSHOT    start the cluster with the state and clients of this snapshot\n",
+	"  --from SNAPSHOT    start the cluster with the state and clients of this snapshot,\n"
+	"                     which may be one of etcd\n",
 	.run = run,
 };

@@ -1,0 +1,106 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# A cluster that begins with a snapshot of a real etcd has that etcd's keys and leases.
+# shellcheck disable=SC2317,SC2119 # called by name; no options
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/../user/lib.sh"
+# shellcheck source=selftests/etcd/lib.sh
+. "$USER_TEST/selftests/etcd/lib.sh"
+# shellcheck source=selftests/user/libjoined.sh
+. "$USER_TEST/selftests/user/libjoined.sh"
+
+at() { etcdctl --dial-timeout 120s --command-timeout 120s --endpoints "$@"; }
+old() { at "$etcd" "$@" >out 2>&1 || bail "etcd refuses $1: $(tail -n 1 out)"; }
+new() { at "$endpoint" "$@"; }
+keys() { at "$1" get --prefix '' -w fields | sed 1,4d; }
+same() { keys "$etcd" >old && keys "$endpoint" | cmp - old; }
+# Revisions differ from the first write on.
+same_values() { at "$etcd" get --prefix '' >old && new get --prefix '' | cmp - old; }
+both() { old "$@" && new "$@" >out; }
+letters() { head -c "$2" /dev/zero | tr '\0' "$1"; }
+grant() { old lease grant "$1" && cut -d ' ' -f 2 out; }
+revision() { at "$1" get none -w fields | sed -n 's/^"Revision" : //p'; }
+is_gone() { new get "$1" >out && [ ! -s out ]; }
+ends_compacted() { timeout 120 etcdctl --endpoints "$endpoint" watch a --rev "$1" 2>&1 | grep -q compacted; }
+puts() { echo && seq -f "put $1%g x" "$2" && echo && echo; }
+id_of() { pbftctl snapshot verify "$1" 2>err | grep '^snapshot '; }
+# refused FILE CAUSE: init names the cause, and creates nothing
+refused() { exits 1 "$2" pbftctl init "$(machine 0)" -o refused --from "$1" && [ ! -e refused ]; }
+# damage FILE OFFSET: write a copy with one wrong byte to the file "damaged"
+damage() { cp "$1" damaged && printf '\252' | dd of=damaged bs=1 seek="$2" conv=notrunc 2>/dev/null; }
+
+skip_without "${ETCD:-etcd}" etcdctl
+start_etcd --max-request-bytes 3000000 --max-txn-ops 1024
+old snapshot save empty.db
+check "an empty etcd has no keys" exits 0 '' pbftctl snapshot verify --json empty.db >out
+grep -q '"etcd_keys": 0' out || bail "$(cat out)"
+
+lease=$(grant 3000) long=$(letters k 1200)
+puts many 1000 | old txn
+for n in 1 2 3; do old put a $n && old put again $n && old del again; done
+old put again 4 && old put "$(printf '\377')" '' && old put leased 1 --lease "$lease"
+for key in "$(letters k 500)" "$(letters k 501)" "${long}a" "${long}b" "$(letters k 4096)"; do
+	old put "$key" long --lease "$lease"
+done
+head -c 1500000 /dev/urandom | old put large
+head -c 60000 /dev/urandom | old put "${long}c"
+old put "$(letters x 4097)" 1 && old snapshot save long-key.db && old del --prefix x
+letters v 1600000 | old put huge && old snapshot save long-value.db && old del huge
+old user add alice:secret && old role add readers
+old compact "$(($(revision "$etcd") - 3))"
+old del many7
+old snapshot save etcd.db
+last=$(revision "$etcd")
+
+check "a key that is too long is named" refused long-key.db 'key of 4097 bytes.*"xxx'
+check "so is the key of a value that is too large" refused long-value.db 'value of 1600000.*"huge"'
+for offset in 40 4140 20000 $(($(wc -c <etcd.db) - 1)); do
+	damage etcd.db "$offset"
+	cmp -s damaged etcd.db || check "damage at byte $offset is refused" refused damaged 'is damaged'
+done
+for size in 100 8192 -4096 -1; do
+	head -c $size etcd.db >damaged
+	check "a file that is cut at byte $size is refused" refused damaged truncated
+done
+check "a pipe is refused" exits 1 'save it in a file' sh -c 'cat etcd.db | pbftctl snapshot verify -'
+check "the database of a running member is refused" refused etcd.data/member/snap/db 'in use'
+
+init_cluster --from etcd.db
+for n in 0 1 2 3; do join_machine $n --restore etcd.db || bail "machine $n cannot join"; done
+check "verify warns of users and roles" exits 0 'users and roles are not imported' \
+	pbftctl snapshot verify etcd.db >out
+check "it counts the keys" grep -q "revision $last, with 1010 keys and 1 leases" out
+endpoint=127.0.1.1:$port
+pbft-etcd -c app/cluster.conf -k app/client.key -l "$endpoint" --timeout 120 --max-txn-ops 2000 2>log.gateway &
+pids="$pids $!"
+logs gateway listening || bail "the gateway does not start"
+check "keys have their values, revisions, versions and leases" same
+new lease timetolive "$lease" --keys >out
+check "the lease has its TTL and its keys" grep -q 'TTL(3000s).*leased' out
+for start in 2 $((last + 1)) $((last + 2)); do
+	check "a watch from revision $start ends as compacted" ends_compacted $start
+done
+printf 'mod("a") = "%s"\n\nput a 4\n\n\n' "$(sed -n '/"Key" : "a"/{n;n;s/.* : //p}' old)" >txn
+new txn <txn >out && old txn <txn
+check "an old revision of a key still works in a comparison" same_values
+check "the store's revision has risen" [ "$(revision "$endpoint")" -gt "$last" ]
+check "an old watch still ends as compacted" ends_compacted $((last + 2))
+both put "${long}d" 1 && both del "${long}a" && both del large && both lease revoke "$lease"
+check "writes and a revocation change the imported keys as in etcd" same_values
+puts more 1024 >txn
+new txn <txn >out && old txn <txn
+check "a transaction may have 1024 requests" same_values
+puts more 1025 >txn
+check "but no more" fails_with 'too many operations' new txn <txn
+check "the cluster's own snapshot finds no damage" ctl snapshot save m0 own
+
+brief=$(grant 10)
+old put brief 1 --lease "$brief" && old snapshot save brief.db
+kill "$etcd_pid" && within 120 gone "$etcd_pid"
+check "a stopped member's database is a snapshot too" [ -n "$(id_of etcd.data/member/snap/db)" ]
+restore brief.db
+pbft-etcd -c app/cluster.conf -k cluster/client.key -l "127.0.1.2:$port" --timeout 120 2>log.second &
+pids="$pids $!" endpoint=127.0.1.2:$port
+logs second listening || bail "the gateway does not start"
+check "an imported lease expires" within 120 is_gone brief
+done_testing
