@@ -32,8 +32,8 @@ damage() { cp "$1" damaged && printf '\252' | dd of=damaged bs=1 seek="$2" conv=
 skip_without "${ETCD:-etcd}" etcdctl
 start_etcd --max-request-bytes 3000000 --max-txn-ops 1024
 old snapshot save empty.db
-check "an empty etcd has no keys" exits 0 '' pbftctl snapshot verify --json empty.db >out
-grep -q '"etcd_keys": 0' out || bail "$(cat out)"
+ctl snapshot verify --json empty.db
+check "an empty etcd has no keys" grep -q '"etcd_keys": 0' out
 
 lease=$(grant 3000) long=$(letters k 1200)
 puts many 1000 | old txn
@@ -67,8 +67,8 @@ check "the database of a running member is refused" refused etcd.data/member/sna
 
 init_cluster --from etcd.db
 for n in 0 1 2 3; do join_machine $n --restore etcd.db || bail "machine $n cannot join"; done
-check "verify warns of users and roles" exits 0 'users and roles are not imported' \
-	pbftctl snapshot verify etcd.db >out
+ctl snapshot verify etcd.db
+check "verify warns of users and roles" grep -q 'users and roles are not imported' err
 check "it counts the keys" grep -q "revision $last, with 1010 keys and 1 leases" out
 endpoint=127.0.1.1:$port
 pbft-etcd -c app/cluster.conf -k app/client.key -l "$endpoint" --timeout 120 --max-txn-ops 2000 2>log.gateway &
