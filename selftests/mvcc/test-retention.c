@@ -360,8 +360,8 @@ static void emptied_by_two_leases(void)
 		CALL(PBFT_MVCC_GRANT, .lease = lease, .ttl = HOUR);
 	do
 		sprintf(key, "%u", keys++);
-	while (!CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, keys < 2000 ? 0 : 3400 },
-		     .lease = keys < 2000 ? 1 : 2));
+	while (!CALL(PBFT_MVCC_PUT, .key = TEXT(key), .value = { zeros, keys < 18000 ? 0 : 180 },
+		     .lease = keys < 18000 ? 1 : 2));
 	direct.ticking = false;
 	for (s64 lease = 1; lease <= 2; lease++)
 		CALL(PBFT_MVCC_REVOKE, .lease = lease);
