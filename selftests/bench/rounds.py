@@ -17,7 +17,7 @@ def row(name: str, ours: list[float], theirs: list[float], digits: int, aim: flo
         higher: bool = False) -> str:
     """@aim is the highest ratio that meets the target, or the lowest if @higher is better."""
     ratios = sorted(a / b for a, b in zip(ours, theirs))
-    ratio = statistics.median(ratios)
+    ratio = statistics.median(ours) / statistics.median(theirs)
     meets = ratio >= aim if higher else ratio <= aim
     verdict = f" ({'meets' if meets else 'misses'} {aim})" if aim else ""
     return (f"| {name} | {statistics.median(ours):.{digits}f} "
