@@ -71,7 +71,7 @@ describe = for t in $(1); do sed -n "s/^\#\# $$t: /$$t\t/p" $(filter-out %.d,$(M
 	awk -F '\t' '{ printf "  %-22s%s\n", $$1, $$2 }'
 described = $(sort $(shell sed -n 's/^\#\# \([^ ]*\): .*/\1/p' $(filter-out %.d,$(MAKEFILE_LIST))))
 help-try := try demo
-help-build := all install modules_install deb htmldocs clean
+help-build := all install modules_install deb image htmldocs clean
 help-test := quick check check-all static torture bench-targets
 
 ## help: list the main targets

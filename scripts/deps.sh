@@ -13,6 +13,8 @@
 #   archives LMDB's tools, for the soak and the scripts in selftests/released
 #   install what the tests of DKMS and package installation need
 #   deb     the tools that build Debian packages
+#   image   buildah, for `make image`
+#   containers what the test of the image and the Kubernetes manifest needs
 #   torture what `make torture` needs
 #   arm64   a cross compiler and QEMU, for check-arm64
 #   debian13 debootstrap, for check-debian13
@@ -45,6 +47,9 @@ static="$kernels sparse coccinelle libpython3-dev clang lld llvm shellcheck perl
 	python3-yaml lua-check"
 install='dkms openssl lintian mmdebstrap'
 deb="$build debhelper dh-dkms dh-python dpkg-dev python3"
+image='buildah binutils'
+containers="$build $image bubblewrap dnsmasq-base etcd-server etcd-client iproute2 util-linux mount
+	openssl curl python3"
 torture="$build python3 python3-etcd3 iproute2 util-linux mount git"
 arm64='gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-system-arm mmdebstrap'
 docs='python3-sphinx python3-myst-parser mandoc'
@@ -85,6 +90,8 @@ for group; do
 	archives) wanted="$wanted lmdb-utils" ;;
 	install) wanted="$wanted $install $kmod" ;;
 	deb) wanted="$wanted $deb" ;;
+	image) wanted="$wanted $image" ;;
+	containers) wanted="$wanted $containers" ;;
 	torture) wanted="$wanted $torture" ;;
 	arm64) wanted="$wanted $arm64" ;;
 	debian13) wanted="$wanted debootstrap" ;;

@@ -21,3 +21,23 @@ deb:
 		>../build.log 2>&1 || { tail -n 30 ../build.log; exit 1; }
 	rm -r $(deb-tree)
 	@ls $(B)/deb/*.deb
+
+# buildah keeps its layers beside the image, with the one driver that needs no mount.
+buildah = buildah --root $(abspath $(B))/image/work/store --runroot $(abspath $(B))/image/work/run \
+	--storage-driver vfs
+image-progs = $(addprefix $(B)/bin/,$(installed-progs))
+
+.PHONY: image
+## image: build the container image, as the OCI archive build/image/kpbft.tar
+image:
+	scripts/deps.sh build image
+	$(MAKE) -s -j$(shell nproc) $(image-progs)
+	rm -rf $(B)/image
+	mkdir -p $(B)/image/work
+	scripts/packaging/image-root.sh $(B)/image/work/root $(image-progs)
+	$(buildah) build --quiet --isolation chroot --build-arg VERSION=$(VERSION) --tag kpbft \
+		--file scripts/packaging/Containerfile $(B)/image/work/root
+	$(buildah) push --quiet kpbft oci-archive:$(B)/image/kpbft.tar:kpbft:$(VERSION)
+	$(buildah) rmi kpbft >/dev/null
+	rm -rf $(B)/image/work
+	@du -h $(B)/image/kpbft.tar
