@@ -228,6 +228,10 @@ STEPS = [
          each(one("model", "selftests/model/run.sh")), "", "model", "selftests/(model/|tap)"),
     Step("etcd", ALL, "pbft-etcd with Kubernetes, Patroni and etcd's own tests", etcd, "userspace",
          "units etcd", CODE + "|Documentation/develop/etcd"),
+    Step("containers", ALL, "the image, its size, and the Kubernetes manifest",
+         each(one("containers", f"flock {B}/check/fetch.lock scripts/fetch-kubernetes; "
+                                f"PBFT_BIN={B}/bin selftests/containers/kubernetes.sh")),
+         "installed", "containers", CODE + "|Documentation/operate/containers"),
     Step("redis", ALL, "pbft-redis with Redis' own tests",
          each(one("redis", "selftests/redis/upstream.sh")), "userspace", "units redis"),
     Step("archives", ALL, "the scripts that store a cluster of a new format",
