@@ -194,8 +194,8 @@ static u32 serial_in(const char *path, const u8 key[32], u32 *serials)
 
 /*
  * Is @key a later key of the member that the bundle is for? Each epoch replaces it, and the daemon
- * keeps that epoch's cluster file. If that is lost or lags, it suffices that a daemon has run here,
- * and that the bundle's member was invited before these files were installed.
+ * keeps that epoch's cluster file. If that is lost or lags, it suffices that the bundle's member was
+ * invited before these files were installed.
  */
 static bool is_later_key(const struct join *j, const u8 key[32])
 {
@@ -206,7 +206,7 @@ static bool is_later_key(const struct join *j, const u8 key[32])
 
 	if (!invited || serial)
 		return invited && serial == invited->serial;
-	return invited->serial <= serials && exists(in_state(j, "journal").s);
+	return invited->serial <= serials;
 }
 
 /*
@@ -458,14 +458,12 @@ static struct path quoted(const char *text)
 	return path;
 }
 
-/* Bring the files of an earlier join up to date. The old key stays beside the new one. */
-static int update_files(const struct join *j)
+/* The old key stays beside the new one. */
+static int renew_key(const struct join *j)
 {
 	char old[sizeof(j->key) + 8], key[PBFT_KEY_TEXT_LEN + 2];
-	int rc = pbft_cluster_update(&j->b.cluster, j->conf);
+	int rc;
 
-	if (rc < 0 || !j->renews_key)
-		return rc < 0 ? os_failed(j, j->conf, -rc) : 0;
 	sprintf(old, "%s.old", j->key);
 	unlink(old);
 	if (link(j->key, old))
@@ -474,6 +472,14 @@ static int update_files(const struct join *j)
 	rc = pbft_file_replace(j->key, strcat(key, "\n"), PBFT_KEY_TEXT_LEN + 1);
 	explicit_bzero(key, sizeof(key));
 	return rc ? os_failed(j, j->key, -rc) : 0;
+}
+
+/* The key comes first, because beside the new cluster file the old key would pass for a later one. */
+static int update_files(const struct join *j)
+{
+	const int rc = (j->renews_key ? renew_key(j) : 0) ?: min(pbft_cluster_update(&j->b.cluster, j->conf), 0);
+
+	return rc < 0 ? os_failed(j, j->conf, -rc) : rc;
 }
 
 /* Replace this process by the pbftd beside this program, with the words of @options. */
