@@ -34,6 +34,11 @@ done
 check "invite says what it has registered" grep -q 'registered as standby 4' invited
 new_epoch 3 || bail "no new epoch: $(cat err)"
 check "an invited machine can repeat its join too" rejoin 3
+for m in 3 1; do
+	stop $m && cp m$m/r.key kept.key && rm -r m$m/r && join_machine $m 2>err && cmp kept.key m$m/r.key &&
+		votes $m
+	ok $? "machine $m keeps its later key when its whole state is lost" err
+done
 
 for name in db1 db2; do ctl invite $name --client && rm cluster/$name.bundle; done
 members
@@ -41,6 +46,10 @@ id=$(sed -n 's/.* \([0-9]*\) (db2).*/\1/p' out)
 check "members shows a client's name" [ -n "$id" ]
 check "so does its JSON" \
 	sh -c "pbftctl members --json -c cluster/cluster.conf -k cluster/client.key | grep -q '\"$id\": *\"db2\"'"
+top_names() { app put a b && ctl top m0 --once --interval 0.2 && grep -q ' first$' out; }
+agree name 100 first
+check "and top" within 120 top_names
+check "trace looks a name up" exits 1 'no client' pbftctl trace ./m0 --client db9
 ctl invite db1 --client
 check "inviting a name again warns that the old key stays valid" grep -q 'stays valid' err
 check "a name of two clients is refused" exits 1 'both have' pbftctl change -c cluster/cluster.conf revoke db1

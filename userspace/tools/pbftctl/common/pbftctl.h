@@ -119,6 +119,13 @@ bool is_path(const char *name);
 /* Return the directory of the database of @name, valid until the next call. It need not exist. */
 const char *database_path(const char *name);
 
+/* ---- client_names.c ------------------------------------------------------- */
+
+/* Find the one client that is called @name. Return 0, or an exit status after reporting the error. */
+int find_client(const struct command *cmd, const struct pbft_cluster *c, const char *name, u64 *id);
+/* Load the cluster file that the daemon of @instance keeps. Without one, @c is empty. */
+void load_client_names(struct pbft_cluster *c, const char *instance);
+
 /* ---- activity.c: daemons that run no replica ------------------------------ */
 
 struct pbft_activity;

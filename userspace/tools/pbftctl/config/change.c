@@ -163,23 +163,6 @@ static bool expects_client(const char *text, size_t len)
 	return expects;
 }
 
-/* Find the one client that is called @name. The signed text has only ids. */
-static int find_client(const struct command *cmd, const struct pbft_cluster *c, const char *name,
-		       u64 *id)
-{
-	*id = 0;
-	for (const struct pbft_node *n = c->clients; n < c->clients + c->n_clients; n++) {
-		if (n->removed || strcmp(n->name, name))
-			continue;
-		if (*id)
-			return failed(cmd, "the clients %" PRIu64 " and %u both have the name %s: give the id", *id,
-				      n->id, name);
-		*id = n->id;
-	}
-	return *id ? 0 : failed(cmd, "%s is not an id, and no client in the cluster file has that name; \"pbftctl members\" shows the names, and updates the file",
-				name);
-}
-
 static int compose(const struct command *cmd, struct pbft_change *ch, const struct pbft_cluster *c,
 		   const char **words)
 {

@@ -18,6 +18,7 @@ static const char *const orders[] = { "rate", "total", "id", "delay" };
 struct top {
 	struct probe v;
 	struct top_frame frame;
+	struct pbft_cluster names;
 	/* The last status query's result, which @in points into. */
 	struct pbft_nl_instance *list;
 	const struct pbft_nl_instance *in;
@@ -56,7 +57,9 @@ static struct top_node node_of(const struct top *t, const struct pbft_nl_instanc
 			       const struct pbft_node *node)
 {
 	struct top_node n = { .id = node->id, .total = received(in, node->id), .address = "-" };
+	const struct pbft_node *named = pbft_cluster_client(&t->names, node->id);
 
+	strcpy(n.name, named ? named->name : "");
 	n.rate = 1e9 * counter_delta(received(t->in, n.id), n.total) / t->frame.interval;
 	if (node->endpoint.ss_family)
 		pbft_endpoint_to_text(n.address, &node->endpoint);
@@ -72,6 +75,7 @@ static void compare(struct top *t, const struct pbft_nl_instance *in, u64 now)
 	};
 	struct top_frame *f = &t->frame;
 
+	load_client_names(&t->names, t->v.name);
 	f->st = &in->st;
 	f->health = &t->v.health;
 	f->interval = now - t->at;
@@ -95,6 +99,7 @@ static void compare(struct top *t, const struct pbft_nl_instance *in, u64 now)
 	for (u32 i = 0; i < in->cluster.n_clients && f->n_clients < ARRAY_SIZE(f->clients); i++)
 		if (received(in, in->cluster.clients[i].id))
 			f->clients[f->n_clients++] = node_of(t, in, &in->cluster.clients[i]);
+	pbft_cluster_free(&t->names);
 }
 
 static int take_sample(struct top *t)

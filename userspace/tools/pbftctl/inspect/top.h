@@ -11,6 +11,7 @@
 
 struct top_node {
 	u32 id;
+	char name[PBFT_CLIENT_NAME_MAX + 1];
 	char address[PBFT_ENDPOINT_TEXT_LEN];
 	double rate;		/* messages per second from this node */
 	u64 total;

@@ -75,7 +75,7 @@ void top_print(const struct top_frame *f, u32 rows)
 	printf("\n    CLIENT ADDRESS                  MSG/S  TOTAL\n");
 	for (u32 i = 0; i < min(f->n_clients, free_rows - replicas); i++) {
 		print_node(&f->clients[i]);
-		putchar('\n');
+		printf("%s%.30s\n", f->clients[i].name[0] ? " " : "", f->clients[i].name);
 	}
 }
 
@@ -86,6 +86,8 @@ static struct json_object *nodes_json(const struct top_frame *f, const struct to
 	for (; count--; n++) {
 		o = n->id < PBFT_N_MAX ? member_json(f->health, n->id) : json_object_new_object();
 		put_u64(o, "id", n->id);
+		if (n->name[0])
+			put_string(o, "name", n->name);
 		put_string(o, "endpoint", n->address);
 		put_json(o, "rate", json_object_new_double(n->rate));
 		put_u64(o, "total", n->total);

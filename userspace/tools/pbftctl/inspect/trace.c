@@ -312,11 +312,29 @@ static int find_instance(struct trace *tr)
 	return rc;
 }
 
+static int choose_client(struct trace *tr, const char *text)
+{
+	const char *expected = text ? parse_value(&tr->client, text, CLIENT_ID) : NULL;
+	struct pbft_cluster c;
+	u64 number;
+	int rc;
+
+	if (!expected)
+		return 0;
+	if (!pbft_is_client_name(text) || pbft_number_from_text(&number, text, U64_MAX))
+		return usage_error(tr->cmd, "--client: \"%.256s\" is not %s", text, expected);
+	load_client_names(&c, tr->name);
+	rc = find_client(tr->cmd, &c, text, &tr->client);
+	pbft_cluster_free(&c);
+	return rc;
+}
+
 static int run(const struct command *cmd, int argc, char **argv)
 {
 	static struct trace tr;
+	const char *client = NULL;
 	const struct opt opts[] = {
-		{ .name = "client", .number = &tr.client, .range = CLIENT_ID },
+		{ .name = "client", .value = &client },
 		{ .name = "count", .number = &tr.count, .range = NUMBER(0, S64_MAX) },
 		TIMEOUT_OPTION(&tr.deadline),
 	};
@@ -324,7 +342,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	tr.cmd = cmd;
 	tr.count = 1;
 	return parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &tr.name, 1, 1) ?:
-	       find_instance(&tr) ?: trace_until_signal(&tr);
+	       choose_client(&tr, client) ?: find_instance(&tr) ?: trace_until_signal(&tr);
 }
 
 const struct command cmd_trace = {
@@ -332,7 +350,7 @@ const struct command cmd_trace = {
 	.args = "NAME [--client CLIENT] [--count N] [--timeout SECONDS] [--json]",
 	.summary = "Trace the next operation through the protocol phases, with timings.",
 	.help =
-	"  --client CLIENT    trace only the operations of the client with this id\n"
+	"  --client CLIENT    trace only the operations of the client with this id or name\n"
 	"  --count N          number of operations to trace, or 0 for no limit; default 1\n"
 	"  --timeout SECONDS  stop after this time; exit with status 3 if fewer than N\n"
 	"                     operations were traced\n"
