@@ -80,24 +80,25 @@ check "the lease has its TTL and its keys" grep -q 'TTL(3000s).*leased' out
 for start in 2 $((last + 1)) $((last + 2)); do
 	check "a watch from revision $start ends as compacted" ends_compacted $start
 done
-printf 'mod("a") = "%s"\n\nput a 4\n\n\n' "$(sed -n '/"Key" : "a"/{n;n;s/.* : //p}' old)" >txn
-new txn <txn >out && old txn <txn
+printf 'mod("a") = "%s"\n\nput a 4\n\n\n' "$(sed -n '/"Key" : "a"/{n;n;s/.* : //p}' old)" >request
+new txn <request >out && old txn <request
 check "an old revision of a key still works in a comparison" same_values
 check "the store's revision has risen" [ "$(revision "$endpoint")" -gt "$last" ]
 check "an old watch still ends as compacted" ends_compacted $((last + 2))
 both put "${long}d" 1 && both del "${long}a" && both del large && both lease revoke "$lease"
 check "writes and a revocation change the imported keys as in etcd" same_values
-puts more 1024 >txn
-new txn <txn >out && old txn <txn
+puts more 1024 >request
+new txn <request >out && old txn <request
 check "a transaction may have 1024 requests" same_values
-puts more 1025 >txn
-check "but no more" fails_with 'too many operations' new txn <txn
+puts more 1025 >request
+check "but no more" fails_with 'too many operations' new txn <request
 check "the cluster's own snapshot finds no damage" ctl snapshot save m0 own
 
 brief=$(grant 10)
 old put brief 1 --lease "$brief" && old snapshot save brief.db
 kill "$etcd_pid" && within 120 gone "$etcd_pid"
 check "a stopped member's database is a snapshot too" [ -n "$(id_of etcd.data/member/snap/db)" ]
+check "it gets a warning that it has no checksum" grep -q checksum err
 restore brief.db
 pbft-etcd -c app/cluster.conf -k cluster/client.key -l "127.0.1.2:$port" --timeout 120 2>log.second &
 pids="$pids $!" endpoint=127.0.1.2:$port

@@ -20,14 +20,15 @@ opener = urllib.request.build_opener(
 opener.addheaders = [("Authorization", f"Bearer {token}")]
 
 
-def publish(objects):
+def publish(objects: dict[str, str]) -> None:
     with open("reflected.new", "w", encoding="ascii") as out:
         out.writelines(f"{name} {version}\n" for name, version in sorted(objects.items()))
     os.rename("reflected.new", "reflected")
 
 
-def main():
-    objects, version = {}, None
+def main() -> None:
+    objects: dict[str, str] = {}
+    version = None
     while True:
         try:
             if not version:

@@ -178,6 +178,7 @@ int bolt_walk(struct bolt *b)
 		return bolt_refuse(b, "is truncated or damaged: it has %llu bytes, and should have %llu pages of %u",
 				   (unsigned long long)sb.st_size, (unsigned long long)b->pages,
 				   b->page_size);
+	b->has_checksum = excess;
 	return (excess ? verify_checksum(b, sb.st_size - excess) : 0) ?:
 	       walk_page(b, le64_to_cpu(m->root), NULL, 0);
 }

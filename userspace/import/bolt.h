@@ -17,6 +17,7 @@ struct bolt {
 	const struct pbft_snap_file *f;
 	int (*visit)(struct bolt *b, const struct bolt_pair *pair);
 	char *err;
+	bool has_checksum;
 	u32 page_size;
 	u64 pages, unread;
 };

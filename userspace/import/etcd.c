@@ -37,7 +37,7 @@ static bool decode(struct message *m, struct pbft_slice s)
 {
 	struct mvcc_reader r = { s.data, s.len, false };
 
-	*m = (struct message){ .bytes[KEY].data = s.data, .bytes[VALUE].data = s.data };
+	*m = (struct message){ 0 };
 	while (r.left && !r.bad) {
 		const u64 tag = get_varint(&r), number = get_varint(&r);
 		const u32 field = tag / 8 < FIELDS ? tag / 8 : 0;
@@ -130,7 +130,7 @@ static int visit_version(struct etcd *e, const struct bolt_pair *p)
 		.pos = pos, .create = m.number[CREATE_REVISION], .version = m.number[VERSION],
 		.lease = m.number[LEASE], .depth = 1, .vlen = m.bytes[VALUE].len,
 	};
-	k->offset = p->offset + ((const u8 *)m.bytes[VALUE].data - (const u8 *)p->value.data);
+	k->offset = k->v.vlen ? p->offset + (m.bytes[VALUE].data - p->value.data) : 0;
 	return 0;
 }
 
@@ -197,7 +197,7 @@ int pbft_etcd_import(const struct pbft_snap_file *f, struct pbft_snap_consumer *
 		.service = "mvcc", .summed = true, .enabled = PBFT_VERSION_MVCC_SCALE,
 		.saved = sb.st_mtime * NSEC_PER_SEC,
 		.etcd = { max(e.last.rev, e.compacted) ?: 1, e.n_keys,
-			  e.leases.len / sizeof(struct etcd_lease), e.users_and_roles },
+			  e.leases.len / sizeof(struct etcd_lease), e.users_and_roles, e.bolt.has_checksum },
 	};
 	rc = rc ?: etcd_emit(&e, c, info);
 	tdestroy(e.tree, free);

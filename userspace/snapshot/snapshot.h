@@ -42,6 +42,7 @@ struct pbft_snap_info {
 	/* This is all zero unless the file is a database of etcd. */
 	struct {
 		u64 revision, keys, leases, users_and_roles;
+		bool has_checksum;
 	} etcd;
 };
 

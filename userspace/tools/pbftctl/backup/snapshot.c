@@ -35,6 +35,8 @@ int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_
 
 void describe_import(FILE *f, const struct pbft_snap_info *info)
 {
+	if (info->etcd.revision && !info->etcd.has_checksum)
+		print_warning("the file lacks the checksum that etcdctl snapshot save appends, so a damaged value would go unnoticed");
 	if (info->etcd.users_and_roles)
 		print_warning("etcd's users and roles are not imported: every client of a gateway has the role of that gateway's key");
 	if (info->etcd.revision && !wants_json)
