@@ -143,7 +143,7 @@ static void check_standbys(struct doctor *d)
 				"The daemon of the standby, replica %u, has published no report for %s.\nIt hangs, or its disk is full: read its log.",
 				id, duration_text(s->of[id].age).s);
 		else
-			unchecked(d, "standby", "the standby, replica %u: it has no report for this epoch, so its release or its cluster file is older",
+			unchecked(d, "standby", "the standby, replica %u: it has no report for this epoch, so no daemon runs there, or its release or its cluster file is older",
 				  id);
 	}
 	if (s->replaces && s->members == s->voters)

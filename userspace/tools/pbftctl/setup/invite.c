@@ -266,6 +266,9 @@ static void report(const struct invite *v)
 	printf("Copy %s to its machine, and run there: pbftctl join BUNDLE\n", v->bundle);
 	if (v->add || v->replace)
 		printf("It becomes a voter if it joins within ten minutes; else repeat this command.\n");
+	if (v->replace)
+		printf("The replaced voter is then standby %u: remove it by \"pbftctl change forget %u\".\n",
+		       v->standby, v->standby);
 }
 
 /* ---- inviting a client ----------------------------------------------------------------- */
