@@ -37,7 +37,7 @@ static bool decode(struct message *m, struct pbft_slice s)
 {
 	struct mvcc_reader r = { s.data, s.len, false };
 
-	*m = (struct message){ 0 };
+	memset(m, 0, sizeof(*m));
 	while (r.left && !r.bad) {
 		const u64 tag = get_varint(&r), number = get_varint(&r);
 		const u32 field = tag / 8 < FIELDS ? tag / 8 : 0;
@@ -53,7 +53,9 @@ static bool decode(struct message *m, struct pbft_slice s)
 
 static u64 big_endian(struct pbft_slice s, u32 offset)
 {
-	return mvcc_number_at(&(MDB_val){ s.len, (void *)s.data }, offset, 8);
+	const MDB_val bytes = { s.len, (void *)s.data };
+
+	return mvcc_number_at(&bytes, offset, 8);
 }
 
 static bool is(struct pbft_slice s, const char *text)

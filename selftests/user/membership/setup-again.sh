@@ -34,10 +34,10 @@ done
 check "invite says what it has registered" grep -q 'registered as standby 4' invited
 new_epoch 3 || bail "no new epoch: $(cat err)"
 check "an invited machine can repeat its join too" rejoin 3
-for m in 3 1; do
-	stop $m && cp m$m/r.key kept.key && rm -r m$m/r && join_machine $m 2>err && cmp kept.key m$m/r.key &&
-		votes $m
-	ok $? "machine $m keeps its later key when its whole state is lost" err
+for n in 3 1; do
+	stop "$n" && cp "m$n/r.key" kept.key && rm -r "m$n/r" && join_machine "$n" 2>err && cmp kept.key "m$n/r.key" &&
+		votes "$n"
+	ok $? "machine $n keeps its later key when its whole state is lost" err
 done
 
 for name in db1 db2; do ctl invite $name --client && rm cluster/$name.bundle; done
