@@ -259,21 +259,20 @@ static void print_outcome(const struct pbft_mvcc_response *res)
 			print_kv(&res->responses[i].kvs[k]);
 }
 
-static int run_txn(struct tool *t, const char *path, char *text)
+static int run_txn(struct tool *t, struct parser *p, const char *path, char *text)
 {
-	static struct parser p;
 	const ssize_t len = read_text(path, text);
 	struct pbft_mvcc_response *res;
 	struct pbft_mvcc_request rq;
 	int ret;
 
-	p.path = strcmp(path, "-") ? path : "standard input";
-	if (len < 0 || !parse(&p, text, len))
+	p->path = strcmp(path, "-") ? path : "standard input";
+	if (len < 0 || !parse(p, text, len))
 		return EXIT_USAGE;
 	rq = (struct pbft_mvcc_request){
-		.type = PBFT_MVCC_TXN, .compares = p.compares, .n_compares = p.count[IF],
-		.success = p.requests[0], .n_success = p.count[THEN],
-		.failure = p.requests[1], .n_failure = p.count[ELSE],
+		.type = PBFT_MVCC_TXN, .compares = p->compares, .n_compares = p->count[IF],
+		.success = p->requests[0], .n_success = p->count[THEN],
+		.failure = p->requests[1], .n_failure = p->count[ELSE],
 	};
 	ret = mvcc_request(t, &rq, &res);
 	if (ret)
@@ -287,8 +286,10 @@ static int run_txn(struct tool *t, const char *path, char *text)
 int cmd_txn(struct tool *t, int argc, char **argv)
 {
 	char *text = calloc(1, TEXT_MAX + 2);
-	const int ret = text ? run_txn(t, argc ? argv[0] : "-", text) : mvcc_exit_status(t, -ENOMEM);
+	struct parser *p = calloc(1, sizeof(*p));
+	const int ret = text && p ? run_txn(t, p, argc ? argv[0] : "-", text) : mvcc_exit_status(t, -ENOMEM);
 
+	free(p);
 	free(text);
 	return ret;
 }

@@ -4,6 +4,7 @@
  * from the tracepoints of kmod/lib/trace.h. Only the REPLY event says which batch an operation was
  * in. So we buffer all recent events, and at each REPLY pick out those of its operation and batch.
  */
+#include <ctype.h>
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -52,6 +53,7 @@ struct trace {
 	const char *name;
 	/* The values of --client, --count and --timeout; 0: no restriction. */
 	u64 client, count, deadline;
+	const char *client_name;
 	u32 self;
 	u64 began, shown;
 	struct step steps[STEPS_MAX];	/* a ring buffer of the latest steps */
@@ -312,19 +314,24 @@ static int find_instance(struct trace *tr)
 	return rc;
 }
 
-static int choose_client(struct trace *tr, const char *text)
+/* A word that begins with a digit is taken for an id. */
+static const char *parse_client(void *trace, const char *text)
 {
-	const char *expected = text ? parse_value(&tr->client, text, CLIENT_ID) : NULL;
+	struct trace *tr = trace;
+
+	tr->client_name = isalpha((unsigned char)*text) ? text : NULL;
+	return tr->client_name ? NULL : parse_value(&tr->client, text, CLIENT_ID);
+}
+
+static int look_up_client(struct trace *tr)
+{
 	struct pbft_cluster c;
-	u64 number;
 	int rc;
 
-	if (!expected)
+	if (!tr->client_name)
 		return 0;
-	if (!pbft_is_client_name(text) || pbft_number_from_text(&number, text, U64_MAX))
-		return usage_error(tr->cmd, "--client: \"%.256s\" is not %s", text, expected);
 	load_client_names(&c, tr->name);
-	rc = find_client(tr->cmd, &c, text, &tr->client);
+	rc = find_client(tr->cmd, &c, tr->client_name, &tr->client);
 	pbft_cluster_free(&c);
 	return rc;
 }
@@ -332,9 +339,8 @@ static int choose_client(struct trace *tr, const char *text)
 static int run(const struct command *cmd, int argc, char **argv)
 {
 	static struct trace tr;
-	const char *client = NULL;
 	const struct opt opts[] = {
-		{ .name = "client", .value = &client },
+		{ .name = "client", .parse = parse_client, .to = &tr },
 		{ .name = "count", .number = &tr.count, .range = NUMBER(0, S64_MAX) },
 		TIMEOUT_OPTION(&tr.deadline),
 	};
@@ -342,7 +348,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	tr.cmd = cmd;
 	tr.count = 1;
 	return parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &tr.name, 1, 1) ?:
-	       choose_client(&tr, client) ?: find_instance(&tr) ?: trace_until_signal(&tr);
+	       look_up_client(&tr) ?: find_instance(&tr) ?: trace_until_signal(&tr);
 }
 
 const struct command cmd_trace = {
