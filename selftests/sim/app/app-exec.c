@@ -132,6 +132,9 @@ static const struct kv_answer *execute_batch(struct sim_node *node, const struct
 		sim_violation(node->sim, "replica %u: application at %llu is to apply %llu",
 			      node->id, (unsigned long long)s->head.seq,
 			      (unsigned long long)it->head.seq);
+	if (it->head.time < pbft_batch_time(it->batch))
+		sim_violation(node->sim, "replica %u: the agreed time of %llu precedes its timestamp",
+			      node->id, (unsigned long long)it->head.seq);
 	s->head.time = it->head.time;
 	for (i = 0; i < count; i++) {
 		struct pbft_batch_req req;
