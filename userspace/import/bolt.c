@@ -95,7 +95,7 @@ static int walk_node(struct bolt *b, struct pbft_slice node, u64 offset,
 	return rc;
 }
 
-/* A tree has each page once, so b->unread ends a walk that goes in circles. */
+/* A valid file has each page in one tree once, so the budget b->unread stops a cycle. */
 static int walk_page(struct bolt *b, u64 page, const struct pbft_slice *bucket, u32 depth)
 {
 	const u64 offset = page * b->page_size;
@@ -121,7 +121,7 @@ static int walk_page(struct bolt *b, u64 page, const struct pbft_slice *bucket, 
 	return rc;
 }
 
-/* bbolt would fall back to the other one of the two, and so to older data. */
+/* Refuse a damaged meta page. bbolt would use the other one, which may name older data. */
 static int read_meta(const struct bolt *b, struct meta *m, u64 offset)
 {
 	const int rc = bolt_read(b, m, sizeof(*m), offset);

@@ -9,8 +9,8 @@
 #include "etcd.h"
 
 /*
- * The store begins so far beyond etcd's revision, and is compacted there. That ends every old watch,
- * also one that has seen changes which etcd made after the snapshot.
+ * The store's revision is etcd's plus this gap, and the history is compacted up to it. That ends every
+ * old watch, even one that has seen changes which etcd made after the snapshot.
  */
 #define GAP	(1ull << 32)
 
@@ -29,7 +29,7 @@ struct emitter {
 	u8 piece[MVCC_PIECE], event[MVCC_EVENT_MAX];
 };
 
-/* A failure sets em->records.lost. */
+/* Add a copy of a record to em->records. If memory is short, set em->records.lost. */
 static void add(struct emitter *em, const struct mvcc_key *k, const void *value, u32 len)
 {
 	struct record *r = malloc(sizeof(*r) + k->len + len);
@@ -121,7 +121,7 @@ static int compare_records(const void *a, const void *b)
 	return pbft_key_cmp(x->bytes, x->klen, y->bytes, y->klen);
 }
 
-/* Make all records that have no value of a user. @last is the event that sets the revision. */
+/* Build and sort the records without users' values. @last is the event that sets the revision. */
 static int prepare(struct emitter *em, struct etcd_key *last, size_t n_leases)
 {
 	const u64 revision = last->v.pos.rev;

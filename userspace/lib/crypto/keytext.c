@@ -168,7 +168,7 @@ static const char *decode(u8 *text, size_t len, u8 key[32])
 	return wrong;
 }
 
-/* Kubernetes mounts a secret so, for one pod alone, and by default with the mode 644. */
+/* Kubernetes mounts secrets on a read-only tmpfs that only the pod sees, by default with mode 644. */
 static bool is_mounted_secret(int fd)
 {
 	struct statfs fs;
