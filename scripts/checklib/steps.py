@@ -227,7 +227,7 @@ STEPS = [
     Step("model", ALL, "the model of the view change",
          each(one("model", "selftests/model/run.sh")), "", "model", "selftests/(model/|tap)"),
     Step("etcd", ALL, "pbft-etcd with Kubernetes, Patroni and etcd's own tests", etcd, "userspace",
-         "units etcd", CODE + "|Documentation/develop/etcd"),
+         "units etcd", CODE + "|Documentation/(develop|operate)/etcd"),
     Step("containers", ALL, "the image, its size, and the Kubernetes manifest",
          each(one("containers", f"flock {B}/check/fetch.lock scripts/fetch-kubernetes; "
                                 f"PBFT_BIN={B}/bin selftests/containers/kubernetes.sh")),
