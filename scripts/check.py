@@ -77,7 +77,8 @@ def key_of(step: Step, test: Test) -> str:
     texts = [test.name, *test.command, output_of(step.versions),
              output_of(f"scripts/deps.sh --versions {step.packages}"),
              *(os.environ.get(name, "") for name in steps.ENVIRONMENT)]
-    return memory.digest(texts, filter(re.compile(step.inputs).match, tree_files()))
+    inputs = f"{step.inputs}|{test.inputs}" if test.inputs else step.inputs
+    return memory.digest(texts, filter(re.compile(inputs).match, tree_files()))
 
 
 tree_files = functools.cache(memory.tree_files)

@@ -32,6 +32,7 @@ class Test:
     vm: bool = False
     alone: bool = False     # no other test with VMs may run beside it
     final_skips: bool = False   # what it skips depends only on its inputs
+    inputs: str = ""    # files that it reads besides those of its step, in the same form
     limit: float = 3600     # seconds after which the test counts as hung
 
 

@@ -19,8 +19,16 @@ CHECK, CI, ALL = "check", "ci", "all"
 # The files that a step reads, as regular expressions for the beginning of their paths. The runner
 # and the linters do not count, because the command and the packages are recorded separately.
 EVERYTHING = ""
-CODE = (r"Makefile|kmod/|uapi/|userspace/|selftests/|scripts/(?!check\.py|checklib/|lint|static)|"
-        r"Documentation/(examples/|netlink/|operate/by-hand)")
+# These tests and scripts are read only by the steps that name them, so that mending one of them
+# does not repeat all others.
+SPECIAL = (r"selftests/(containers|coverage|model|mutants|soak|tracing)/(?!build\.mk)|"
+           r"selftests/(user|kselftest)/[^/]+/[^/]+\.sh$|selftests/unit/[^/]+/test-|"
+           r"scripts/(blackouts|check-|hibernate|install-test|packaging/test|upgrade)|"
+           r"scripts/(check\.py|checklib/|lint|static)")
+CODE = (rf"(?!{SPECIAL})(Makefile|kmod/|uapi/|userspace/|selftests/|scripts/|"
+        r"Documentation/(examples/|netlink/|operate/by-hand))")
+KSELFTESTS = CODE + "|selftests/kselftest/"
+MUTANTS = CODE + "|selftests/(mutants|unit|user)/"
 CORE = (r"Makefile|kmod/(core|lib|shared)/|uapi/|userspace/include/|"
         r"selftests/(sim/|scenarios/|mutants/|tap)")
 DECODERS = r"kmod/(core/base/|core/core|shared/)|uapi/|userspace/include/|selftests/(fuzz/pro|tap)"
@@ -118,9 +126,11 @@ def kselftest_names() -> list[str]:
     return sorted(path.stem for path in Path("selftests/kselftest").glob("*/*.sh"))
 
 
-def kselftest(name: str, command: str, alone: bool = False) -> Test:
+def kselftest(prefix: str, name: str, settings: str, alone: bool = False) -> Test:
     """Return a kselftest, in a VM of its own. It fails if it skips what its kernel supports."""
-    return Test(name, ["sh", "-c", command], vm=True, alone=alone, final_skips=True, limit=7200)
+    return Test(f"{prefix}-{name}", ["sh", "-c", f"{settings} scripts/kselftest.sh {name}"],
+                vm=True, alone=alone, final_skips=True, limit=7200,
+                inputs=rf"selftests/kselftest/[^/]+/{name}\.sh$")
 
 
 def kselftests(step: str) -> Callable[[], list[Test]]:
@@ -129,8 +139,7 @@ def kselftests(step: str) -> Callable[[], list[Test]]:
     """
     def test(name: str) -> Test:
         racing = cost(f"kselftest-{name}").racing
-        return kselftest(f"kselftest-{name}", f"VM_ONE_THREAD={'' if racing else 'yes'} "
-                                              f"scripts/kselftest.sh {name}", alone=racing)
+        return kselftest("kselftest", name, f"VM_ONE_THREAD={'' if racing else 'yes'}", racing)
 
     return lambda: [test(name) for name in kselftest_names()
                     if (cost(f"kselftest-{name}").step or "kselftest") == step]
@@ -138,10 +147,11 @@ def kselftests(step: str) -> Callable[[], list[Test]]:
 
 def debug_kernel() -> list[Test]:
     flavour = "$(scripts/kernels/flavour)"
-    return [one("debug-kernel-detectors", f"KSELFTESTS=no scripts/kernels/check.sh {flavour}",
-                vm=True),
-            *(kselftest(f"debug-kernel-{name}", f"FLAVOUR={flavour} scripts/kselftest.sh {name}")
-              for name in kselftest_names())]
+    detectors = one("debug-kernel-detectors", f"KSELFTESTS=no scripts/kernels/check.sh {flavour}",
+                    vm=True)
+    detectors.inputs = KSELFTESTS
+    return [detectors,
+            *(kselftest("debug-kernel", name, f"FLAVOUR={flavour}") for name in kselftest_names())]
 
 
 def demo(name: str, options: str) -> Test:
@@ -212,16 +222,17 @@ STEPS = [
     Step("static-module", ALL, "the module with clang and coccinelle",
          each(*map(static, ("clang", "clang_link", "coccinelle"))), "", "static", EVERYTHING),
     Step("coverage", ALL, "the tests reach each line of the core",
-         each(one("coverage", make("coverage"), tap=False)), "", "build fuzz"),
+         each(one("coverage", make("coverage"), tap=False)), "", "build fuzz",
+         CODE + "|selftests/(coverage|unit)/"),
     Step("fuzz", ALL, "known inputs, then 20 s for each fuzzer",
          each(one("fuzz", make("fuzz FUZZ_TIME=" + os.environ.get("FUZZ_TIME", "20")))),
          "fuzz-build", "build fuzz"),
     Step("scenarios-prove", ALL, "the scenarios notice planted bugs",
          each(mutants("scenarios-prove", "scenarios")), programs("pbft-scenario"), "build", CORE),
     Step("mvcc-mutants", ALL, "the tests notice planted bugs in watches and leases",
-         each(mutants("mvcc-mutants", "mvcc")), "userspace", "build"),
+         each(mutants("mvcc-mutants", "mvcc")), "userspace", "build", MUTANTS),
     Step("fault-mutants", ALL, "and in the defences against slow proposers and clients",
-         each(mutants("fault-mutants", "faults")), "userspace", "build"),
+         each(mutants("fault-mutants", "faults")), "userspace", "build", MUTANTS),
     Step("prove", ALL, "no decoder reads outside a datagram",
          each(one("prove", "selftests/fuzz/prove.sh")), "", "build", DECODERS),
     Step("model", ALL, "the model of the view change",
@@ -231,7 +242,8 @@ STEPS = [
     Step("containers", ALL, "the image, its size, and the Kubernetes manifest",
          each(one("containers", f"flock {B}/check/fetch.lock scripts/fetch-kubernetes; "
                                 f"PBFT_BIN={B}/bin selftests/containers/kubernetes.sh")),
-         "installed", "containers", CODE + "|Documentation/operate/containers"),
+         "installed", "containers",
+         CODE + "|selftests/containers/|Documentation/operate/containers"),
     Step("redis", ALL, "pbft-redis with Redis' own tests",
          each(one("redis", "selftests/redis/upstream.sh")), "userspace", "units redis"),
     Step("archives", ALL, "the scripts that store a cluster of a new format",
@@ -248,31 +260,40 @@ STEPS = [
          each(one("torture-kernel", make("torture-kernel START=1"), vm=True))),
     Step("soak", ALL, "restarts and lost disks with 1 GB, and a small form with kernel replicas",
          each(one("soak", make("soak"), vm=True),
-              one("soak-kernel", make("soak-kernel"), vm=True)), "all", "check etcd archives"),
+              one("soak-kernel", make("soak-kernel"), vm=True)), "all", "check etcd archives",
+         CODE + "|selftests/soak/"),
     Step("upgrade", ALL, "four VMs upgrade from the first release",
-         each(one("upgrade", make("check-upgrade"), vm=True))),
+         each(one("upgrade", make("check-upgrade"), vm=True)),
+         inputs=CODE + "|scripts/upgrade"),
     Step("hibernate", ALL, "a machine hibernates under load",
-         each(one("hibernate", "scripts/hibernate", vm=True))),
+         each(one("hibernate", "scripts/hibernate", vm=True)),
+         inputs=KSELFTESTS + "|scripts/hibernate"),
     Step("blackouts", ALL, "four VMs lose power together, three times",
-         each(one("blackouts", "scripts/blackouts --vms --loops 3", tap=False, vm=True))),
+         each(one("blackouts", "scripts/blackouts --vms --loops 3", tap=False, vm=True)),
+         inputs=KSELFTESTS + "|scripts/blackouts"),
     Step("tracing", ALL, "the manual's examples for perf and bpftrace",
          each(one("tracing", make("check-tracing"), vm=True)), "all", "check tracing",
-         CODE + "|Documentation/operate/tracing"),
+         CODE + "|selftests/tracing/|Documentation/operate/tracing"),
     Step("vms", ALL, "the VM runner", each(one("vm-runner", "scripts/vm/test.sh", vm=True)),
          "", "vm", "scripts/vm/|selftests/tap"),
     Step("installed", ALL, "DKMS, signing, and loading on demand",
          each(one("installed", "scripts/install-test.sh", vm=True)), "all", "check install",
-         CODE + "|Documentation/(man/|start/install)"),
+         CODE + "|scripts/install-test|Documentation/(man/|start/install)"),
     Step("packages", ALL, "the Debian packages with systemd, on one VM and on four",
          each(one("packages", "scripts/packaging/test.sh", vm=True)), "all", "check install deb",
          EVERYTHING),
     Step("other-kernels", ALL, "Debian's newest kernels, also with PREEMPT_RT",
-         each(one("other-kernels", "scripts/check-kernels.sh", vm=True)),
+         each(one("other-kernels", "scripts/check-kernels.sh", vm=True),
+              one("newest-kernels", "STEPS='deps build kernel' scripts/check-debian13.sh",
+                  vm=True)),
+         "all", "check debian13", KSELFTESTS + "|scripts/check-(debian13|kernels)",
          versions="scripts/check-kernels.sh --versions"),
     Step("arm64", ALL, "a cross build, and a cluster of x86-64 and arm64",
-         each(one("arm64", make("check-arm64"), vm=True)), "all", "check arm64"),
-    Step("debian13", ALL, "the build, some kselftests and the demo on Debian 13",
-         each(one("debian13", make("check-debian13"), vm=True)), "", "debian13"),
+         each(one("arm64", make("check-arm64"), vm=True)), "all", "check arm64",
+         KSELFTESTS + "|scripts/check-arm64"),
+    Step("debian13", ALL, "the build and the demo on Debian 13",
+         each(one("debian13", "STEPS='deps build demo' scripts/check-debian13.sh", vm=True)),
+         "", "debian13", CODE + "|scripts/check-debian13"),
     Step("debug-kernel", ALL, "all kselftests with KASAN and lockdep", debug_kernel,
          "all debug-build", "check kernels"),
 ]

@@ -83,6 +83,22 @@ def test_a_failed_or_skipped_test_is_repeated():
     assert count("runs") == 4
 
 
+def test_each_test_has_the_scripts_of_its_command_among_its_inputs():
+    program = """if True:
+        import re
+        from checklib import memory, steps
+        files = set(memory.tree_files())
+        for step in steps.STEPS:
+            for test in step.tests():
+                for word in files & set(re.split(r"[ ;']", " ".join(test.command))):
+                    if not re.match(step.inputs, word) and not re.match(test.inputs or "$", word):
+                        print(test.name, word)
+        """
+    missing = subprocess.check_output([sys.executable, "-Bc", program], cwd=SCRIPTS.parent,
+                                      text=True, env={**os.environ, "PYTHONPATH": str(SCRIPTS)})
+    assert not missing, missing
+
+
 def test_a_pass_is_not_remembered_if_an_input_changed_meanwhile():
     table(f"echo >>runs; echo edited >src/input; {PASS}")
     for _ in range(2):
