@@ -4,8 +4,9 @@
 #
 # Bootstraps Debian 13 in build/debian13 from the mirror that apt uses on this machine, and copies
 # the sources into it. There it runs deps.sh, builds everything, which must give no warning, runs
-# the kselftests TEST... on the newest kernel of trixie-backports, and runs `make demo`. A second
-# run reuses the system and its build directory. Needs root, for chroot. Prints TAP.
+# the kselftests TEST... on the newest kernels of trixie-backports, with and without PREEMPT_RT, and
+# runs `make demo`. A second run reuses the system and its build directory. Needs root, for
+# chroot. Prints TAP.
 #
 # The steps are deps, build, kernel and demo. STEPS selects some of them, as in STEPS="build
 # kernel".
@@ -15,7 +16,7 @@ set -u
 cd "$(dirname "$0")/.." || exit 1
 root=$(realpath -m "${B:-build}/debian13")
 logs=${B:-build}/check/debian13
-tests=${*:-basic old_settings refusals config_roundtrip ipv6 null_service rotate_key gso}
+tests=${*:-basic old_settings refusals config_roundtrip ipv6 null_service rotate_key gso encrypt client_memory}
 . selftests/tap.sh
 
 # inside COMMAND: run a shell command in the Debian 13 chroot. Its mounts belong to a private
@@ -56,19 +57,20 @@ copy_sources()
 		tar -xC "$root/src"
 }
 
+# newest_kernel FLAVOUR: print the version of its package in trixie-backports.
 newest_kernel()
 {
-	inside 'apt-get -q -y --no-install-recommends -t trixie-backports --dry-run \
-		install linux-headers-cloud-amd64' |
-		sed -n 's/^Inst linux-headers-cloud-amd64 .*(\([^ ]*\) .*/\1/p'
+	inside "apt-get -q -y --no-install-recommends -t trixie-backports --dry-run \
+		install linux-headers-$1-amd64" |
+		sed -n "s/^Inst linux-headers-$1-amd64 .*(\([^ ]*\) .*/\1/p"
 }
 
 # Install the headers of the newest backports kernel by their versioned name. Upgrading the
 # metapackage instead would keep the demo from booting Debian 13's own kernel.
 install_backports_kernel()
 {
-	package=$(newest_kernel)
-	kernel=$(inside "apt-cache show linux-headers-cloud-amd64=$package" |
+	package=$(newest_kernel "$1")
+	kernel=$(inside "apt-cache show linux-headers-$1-amd64=$package" |
 		sed -n 's/^Depends:.*linux-headers-\([0-9][^ ,]*\).*/\1/p')
 	inside "apt-get -q -y --no-install-recommends -t trixie-backports \
 		install linux-headers-$kernel"
@@ -84,9 +86,12 @@ run()
 			inside "make -s -j$(nproc) WERROR=1 all"
 		;;
 	kernel)
-		check_logged "$logs/headers" "trixie-backports has a kernel" install_backports_kernel &&
-			check_logged "$logs/kernel" "Linux $kernel: $tests" \
-				inside "KERNELS=$kernel scripts/check-kernels.sh $tests"
+		for flavour in cloud rt; do
+			check_logged "$logs/headers-$flavour" "trixie-backports has a kernel $flavour" \
+				install_backports_kernel $flavour || return 1
+			check_logged "$logs/kernel-$flavour" "Linux $kernel: $tests" \
+				inside "KERNELS=$kernel scripts/check-kernels.sh $tests" || return 1
+		done
 		;;
 	demo) check_logged "$logs/demo" "make demo" inside 'make demo' ;;
 	*) check_logged "$logs/usage" "$1 is a step" false ;;
