@@ -182,9 +182,10 @@ class Soak:
         return self.wait(f"machine {i} votes", lambda: self.votes(i))
 
     def rolling_restart(self) -> None:
-        with self.phase(f"a replica is stopped for {self.options.absence} s") as notes:
+        with self.phase(f"a replica is stopped for {self.options.absence} s"):
             self.stop(3, orderly=True)
             self.pause(self.options.absence)
+        with self.phase("the others serve what it has missed") as notes:
             took = self.start(3)
             notes.append(f"it votes again after {took:.1f} s "
                          f"({'meets' if took <= VOTES_WITHIN else 'misses'} {VOTES_WITHIN})")
