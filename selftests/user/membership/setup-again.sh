@@ -49,7 +49,10 @@ check "so does its JSON" \
 top_names() { app put a b && ctl top m0 --once --interval 0.2 && grep -q ' first$' out; }
 agree name 100 first
 check "and top" within 120 top_names
-check "trace looks a name up" exits 1 'no client' pbftctl trace ./m0 --client db9
+check "trace looks a name up" exits 1 'no client' pbftctl trace ./m0 --client 9db
+ctl members -c app/cluster.conf -k app/client.key
+check "--id takes a name" app --id first put a b
+check "and refuses an unknown one" exits 2 'no client' app --id second put a b
 ctl invite db1 --client
 check "inviting a name again warns that the old key stays valid" grep -q 'stays valid' err
 check "a name of two clients is refused" exits 1 'both have' pbftctl change -c cluster/cluster.conf revoke db1

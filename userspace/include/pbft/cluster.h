@@ -59,6 +59,8 @@ uint32_t pbft_cluster_faults(const struct pbft_cluster *cluster);
 /* Look up the client that has @public_key. Return 0, or -ENOENT if there is none. */
 int pbft_cluster_client_id(const struct pbft_cluster *cluster, const uint8_t public_key[32],
 			   uint32_t *id);
+/* Look up the client that is called @name. Return 0, -ENOENT, or -ENOTUNIQ if there are several. */
+int pbft_cluster_client_named(const struct pbft_cluster *cluster, const char *name, uint32_t *id);
 
 /*
  * Check that @private_key was not pasted into the cluster file as a PublicKey by mistake. Return 0,

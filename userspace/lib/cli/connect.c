@@ -1,9 +1,33 @@
 // SPDX-License-Identifier: GPL-2.0
+#include <errno.h>
 #include <pbft/key.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "connect.h"
+
+const char *parse_login_id(void *login, const char *text)
+{
+	struct login *l = login;
+	u64 id;
+	const char *expected = parse_value(&id, text, CLIENT_ID);
+
+	l->id = expected ? 0 : id;
+	l->name = expected && text[strspn(text, "-0123456789")] ? text : NULL;
+	return l->name ? NULL : expected;
+}
+
+bool login_by_name(struct login *l, const struct pbft_cluster *cluster)
+{
+	const int rc = pbft_cluster_client_named(cluster, l->name, &l->id);
+
+	if (rc == -ENOTUNIQ)
+		snprintf(l->error, sizeof(l->error), "two clients both have the name %s: give the id", l->name);
+	else if (rc)
+		snprintf(l->error, sizeof(l->error), "%s is not an id, and no client in the cluster file has that name; \"pbftctl members\" shows the names, and updates the file",
+			 l->name);
+	return !rc;
+}
 
 bool login_cluster(struct login *l, struct pbft_cluster **cluster)
 {
@@ -12,9 +36,12 @@ bool login_cluster(struct login *l, struct pbft_cluster **cluster)
 	l->cluster_file = pbft_find_cluster(l->cluster_file, "-c FILE", l->error, size);
 	if (!l->cluster_file)
 		return false;
-	if (l->saved_cluster)
-		return !pbft_cluster_open_copy(cluster, l->cluster_file, l->saved_cluster, l->error, size);
-	return !pbft_cluster_open(cluster, l->cluster_file, l->error, size);
+	if (l->saved_cluster ? pbft_cluster_open_copy(cluster, l->cluster_file, l->saved_cluster, l->error, size) :
+			       pbft_cluster_open(cluster, l->cluster_file, l->error, size))
+		return false;
+	if (l->name && !login_by_name(l, *cluster))
+		bad_usage("--id: %s", l->error);
+	return true;
 }
 
 bool login_key(struct login *l)

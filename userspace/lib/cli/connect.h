@@ -13,22 +13,28 @@ struct login {
 	const char *cluster_file, *key_file;
 	const char *saved_cluster;	/* see pbft_cluster_open_copy(); may be NULL */
 	u32 id;				/* 0: the id that matches the key */
+	const char *name;		/* login_cluster() sets @id from this, unless it is NULL */
 	u8 key[32];			/* held from login_key() until login_client() */
 	char error[1024];
 };
 
+const char *parse_login_id(void *login, const char *text);
+
 /* The options that fill in the struct login @l, and their help text. */
 #define LOGIN_OPTIONS(l) \
 	{ "cluster", 'c', .value = &(l)->cluster_file, .claims = 1 }, \
-	{ "id", 'i', .number32 = &(l)->id, .range = CLIENT_ID }, \
+	{ "id", 'i', .parse = parse_login_id, .to = (l) }, \
 	{ "key", 'k', .value = &(l)->key_file }
 
 #define LOGIN_HELP \
 "  -c, --cluster FILE   the cluster file; default: $PBFT_CLUSTER, else\n" \
 "                       " PBFT_CONF_DIR "/cluster.conf\n" \
-"  -i, --id ID          the client id; default: the id that matches the key\n" \
+"  -i, --id ID          the client's id or name; default: that of the key\n" \
 "  -k, --key FILE       the client's private key; default: $PBFT_KEY, else\n" \
 "                       " PBFT_CONF_DIR "/client.key\n"
+
+/* Set @l->id to that of the client @l->name. Return false with a message in @l->error. */
+bool login_by_name(struct login *l, const struct pbft_cluster *cluster);
 
 /* The three steps. Each returns false with a message in @l->error. */
 bool login_cluster(struct login *l, struct pbft_cluster **cluster);

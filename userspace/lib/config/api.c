@@ -89,3 +89,21 @@ int pbft_cluster_client_id(const struct pbft_cluster *cluster, const u8 public_k
 	*id = node->id;
 	return 0;
 }
+
+int pbft_cluster_client_named(const struct pbft_cluster *cluster, const char *name, u32 *id)
+{
+	u32 count = 0, found = 0;
+
+	if (!cluster || !name || !*name || !id)
+		return -EINVAL;
+	for (const struct pbft_node *n = cluster->clients; n < cluster->clients + cluster->n_clients; n++) {
+		if (!n->removed && !strcmp(n->name, name)) {
+			found = n->id;
+			count++;
+		}
+	}
+	if (count != 1)
+		return count ? -ENOTUNIQ : -ENOENT;
+	*id = found;
+	return 0;
+}

@@ -249,6 +249,8 @@ int pbft_cluster_add_limit_clients(struct pbft_cluster *c);
 void pbft_cluster_hide_limit_clients(struct pbft_cluster *c);
 /* Is @name up to 100 letters, digits, '.', '_' and '-', with a letter or digit first? */
 bool pbft_is_client_name(const char *name);
+/* Is @word, which stands for a client, its name rather than its id? */
+bool pbft_names_client(const char *word);
 /* Compare two struct pbft_node by id, for qsort(). */
 int pbft_node_by_id(const void *a, const void *b);
 

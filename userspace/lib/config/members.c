@@ -65,6 +65,13 @@ bool pbft_is_client_name(const char *name)
 	return !name[len] && len <= PBFT_CLIENT_NAME_MAX && strspn(name, allowed + 3);
 }
 
+bool pbft_names_client(const char *word)
+{
+	u64 id;
+
+	return pbft_is_client_name(word) && !pbft_number_from_text(&id, word, U64_MAX);
+}
+
 int pbft_node_by_id(const void *a, const void *b)
 {
 	const struct pbft_node *x = a, *y = b;

@@ -215,11 +215,10 @@ static int step_rotate(struct draft *d, const char *const *arg)
 static int step_name(struct draft *d, const char *const *arg)
 {
 	struct pbft_node *node;
-	u64 number;
 
 	if (served_client(d, arg[0], &node))
 		return -EINVAL;
-	if (!pbft_is_client_name(arg[1]) || pbft_number_from_text(&number, arg[1], U64_MAX))
+	if (!pbft_names_client(arg[1]))
 		return pbft_refusal(d->why, "%.50s is not the name of a client", arg[1]);
 	strcpy(node->name, arg[1]);
 	return 0;

@@ -96,7 +96,7 @@ static void check_config(const struct config *cfg, bool has_clients)
 		bad_usage("--keys and --clients go together: give both the directory of the keys and the client ids");
 	if (cfg->keys && cfg->ids[0] < PBFT_FIRST_CLIENT_ID)
 		bad_usage("--clients: the lowest client id is %u", PBFT_FIRST_CLIENT_ID);
-	if (cfg->keys && (cfg->login.key_file || cfg->login.id))
+	if (cfg->keys && (cfg->login.key_file || cfg->login.id || cfg->login.name))
 		bad_usage("give either --keys and --clients for several clients, or -k and -i for one client");
 }
 

@@ -189,7 +189,7 @@ static bool goes_with_open(const struct command *cmd, const struct tool *t,
 {
 	if (cmd->registered || given_except(cl, "F"))
 		report_error("the command %s, as given, is for registered clients, not for --open", cmd->name);
-	else if (t->login.id || t->logged || cmd->run == cmd_status)
+	else if (t->login.id || t->login.name || t->logged || cmd->run == cmd_status)
 		report_error("--id, --logged and the command status are for registered clients, not for --open");
 	else
 		return true;

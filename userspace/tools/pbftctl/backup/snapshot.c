@@ -329,13 +329,16 @@ static int run_verify(const struct command *cmd, int argc, char **argv)
 
 /* ---- restore --------------------------------------------------------------------------- */
 
-static int parse_clients(const struct command *cmd, const struct values *given, u32 *ids)
+static int parse_clients(const struct command *cmd, const struct pbft_cluster *c,
+			 const struct values *given, u32 *ids)
 {
 	u64 id;
 
 	for (int i = 0; i < given->count; i++) {
-		if (parse_value(&id, given->v[i], NUMBER(0, PBFT_CLIENT_ID_MAX)))
-			return usage_error(cmd, "--new-client %s: not a client id", given->v[i]);
+		const char *word = given->v[i];
+
+		if (parse_value(&id, word, NUMBER(0, PBFT_CLIENT_ID_MAX)) && find_client(cmd, c, word, &id))
+			return EXIT_USAGE;
 		ids[i] = id;
 	}
 	return 0;
@@ -356,14 +359,14 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 	struct pbft_snap_info info = { 0 };
 	struct pbft_snap_file f;
 	char err[PBFT_ERR_MAX];
-	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1) ?:
-		 parse_clients(cmd, &clients, ids);
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1);
 
 	if (!rc && !o.dir)
 		rc = usage_error(cmd, "--db is missing: give the directory of the new database");
 	o.n_new_clients = clients.count;
 	signal(SIGXFSZ, SIG_IGN);
-	rc = rc ?: find_cluster(cmd, &c, cluster) ?: open_snapshot(cmd, path, &f);
+	rc = rc ?: find_cluster(cmd, &c, cluster) ?: parse_clients(cmd, &c, &clients, ids) ?:
+	     open_snapshot(cmd, path, &f);
 	if (!rc) {
 		progress_begin("restoring");
 		rc = pbft_snap_restore(&f, &o, &info, err) ? failed(cmd, "%s", err) : 0;

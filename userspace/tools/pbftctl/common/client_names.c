@@ -1,23 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The names of clients. Only cluster files have them; replicas and signed changes have ids. */
-#include <inttypes.h>
-
+#include "lib/cli/connect.h"
 #include "store/state.h"
 #include "pbftctl.h"
 
 int find_client(const struct command *cmd, const struct pbft_cluster *c, const char *name, u64 *id)
 {
-	*id = 0;
-	for (const struct pbft_node *n = c->clients; n < c->clients + c->n_clients; n++) {
-		if (n->removed || strcmp(n->name, name))
-			continue;
-		if (*id)
-			return failed(cmd, "the clients %" PRIu64 " and %u both have the name %s: give the id", *id,
-				      n->id, name);
-		*id = n->id;
-	}
-	return *id ? 0 : failed(cmd, "%s is not an id, and no client in the cluster file has that name; \"pbftctl members\" shows the names, and updates the file",
-				name);
+	struct login l = { .name = name };
+	const bool found = login_by_name(&l, c);
+
+	*id = l.id;
+	return found ? 0 : failed(cmd, "%s", l.error);
 }
 
 void load_client_names(struct pbft_cluster *c, const char *instance)

@@ -172,8 +172,7 @@ static int compose(const struct command *cmd, struct pbft_change *ch, const stru
 	u64 id;
 
 	for (; *words && len < sizeof(text); words++) {
-		if (pbft_is_client_name(*words) && !pbft_number_from_text(&id, *words, U64_MAX) &&
-		    expects_client(text, len)) {
+		if (pbft_names_client(*words) && expects_client(text, len)) {
 			if (find_client(cmd, c, *words, &id))
 				return EXIT_FAILED;
 			len += snprintf(text + len, sizeof(text) - len, " %" PRIu64, id);

@@ -4,7 +4,6 @@
  * from the tracepoints of kmod/lib/trace.h. Only the REPLY event says which batch an operation was
  * in. So we buffer all recent events, and at each REPLY pick out those of its operation and batch.
  */
-#include <ctype.h>
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -314,13 +313,13 @@ static int find_instance(struct trace *tr)
 	return rc;
 }
 
-/* A word that begins with a digit is taken for an id. */
 static const char *parse_client(void *trace, const char *text)
 {
 	struct trace *tr = trace;
+	const char *expected = parse_value(&tr->client, text, CLIENT_ID);
 
-	tr->client_name = isalpha((unsigned char)*text) ? text : NULL;
-	return tr->client_name ? NULL : parse_value(&tr->client, text, CLIENT_ID);
+	tr->client_name = expected && pbft_names_client(text) ? text : NULL;
+	return tr->client_name ? NULL : expected;
 }
 
 static int look_up_client(struct trace *tr)
