@@ -103,7 +103,7 @@ static int add_leases(struct emitter *em, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		l = &leases[i];
 		add_numbers(em, mvcc_lease_key(&k, MVCC_LEASE, l->id), (u64 *)&l->l, MVCC_LEASE_NUMBERS);
-		add(em, mvcc_key_number(mvcc_lease_key(&k, MVCC_DEADLINE, l->l.deadline), l->id, 8), "", 0);
+		add(em, mvcc_deadline_key(&k, l->id, &l->l), "", 0);
 	}
 	return 0;
 }

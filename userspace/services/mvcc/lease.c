@@ -13,11 +13,6 @@
 #define EXPIRE_KEYS	1024
 #define GRANT_BYTES	48	/* the space that a new lease needs */
 
-static struct mvcc_key *deadline_key(struct mvcc_key *k, u64 id, const struct mvcc_lease *l)
-{
-	return mvcc_key_number(mvcc_lease_key(k, MVCC_DEADLINE, l->deadline), id, 8);
-}
-
 static int load(struct mvcc *m, u64 id, struct mvcc_lease *l)
 {
 	struct mvcc_key k;
@@ -113,7 +108,7 @@ static int set_deadline(struct mvcc *m, u64 id, struct mvcc_lease *l)
 	struct mvcc_key k;
 
 	l->deadline = mvcc_clock_sleeps(m) ? 0 : m->meta.clock + l->ttl * 1000 + PBFT_TICK_LEAD;
-	return store(m, id, l) ?: mvcc_store(m, deadline_key(&k, id, l), "", 0);
+	return store(m, id, l) ?: mvcc_store(m, mvcc_deadline_key(&k, id, l), "", 0);
 }
 
 static int start_ttl(struct mvcc *m, u64 id, struct mvcc_lease *l)
@@ -171,7 +166,7 @@ int mvcc_op_renew(struct mvcc *m, struct mvcc_reader *r)
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
-	return mvcc_lease_find(m, id, &l) ?: mvcc_erase(m, deadline_key(&k, id, &l)) ?:
+	return mvcc_lease_find(m, id, &l) ?: mvcc_erase(m, mvcc_deadline_key(&k, id, &l)) ?:
 	       start_ttl(m, id, &l);
 }
 
@@ -244,7 +239,7 @@ static int end_lease(struct mvcc *m, u64 id, const struct mvcc_lease *l)
 
 	if (is_large(m, l) && !mvcc_may_defer(m))
 		return MVCC_BUSY;
-	err = mvcc_erase(m, mvcc_lease_key(&k, MVCC_LEASE, id)) ?: mvcc_erase(m, deadline_key(&k, id, l)) ?:
+	err = mvcc_erase(m, mvcc_lease_key(&k, MVCC_LEASE, id)) ?: mvcc_erase(m, mvcc_deadline_key(&k, id, l)) ?:
 	      is_large(m, l) ? defer_keys(m, id, l->keys) : delete_keys(m, id, l->keys);
 	mvcc_commit(m);
 	return err;
@@ -302,7 +297,7 @@ static int expire(struct mvcc *m, const MDB_val *key, struct mvcc_key *k, u64 *d
 	const u32 work = l.deadline ? work_to_end(m, &l) : 0;
 	int ret;
 
-	deadline_key(k, id, &l);
+	mvcc_deadline_key(k, id, &l);
 	ret = err ?: l.deadline ? end_lease(m, id, &l) : mvcc_erase(m, k) ?: set_deadline(m, id, &l);
 	*done += 1 + work / MVCC_DELETE;
 	mvcc_count_work(m, MVCC_DELETE + work);

@@ -21,6 +21,11 @@ static inline struct mvcc_key *mvcc_lease_key(struct mvcc_key *k, enum mvcc_reco
 	return mvcc_key_number(mvcc_key(k, type), id, 8);
 }
 
+static inline struct mvcc_key *mvcc_deadline_key(struct mvcc_key *k, u64 id, const struct mvcc_lease *l)
+{
+	return mvcc_key_number(mvcc_lease_key(k, MVCC_DEADLINE, l->deadline), id, 8);
+}
+
 /* A client with a role sees only the leases of that role. */
 static inline bool mvcc_lease_is_visible(const struct mvcc *m, const struct mvcc_lease *l)
 {
