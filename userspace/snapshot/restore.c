@@ -324,9 +324,11 @@ static int drop_offers(struct pbft_store *st)
 static int set_version(struct restore *r, const struct pbft_snap_info *info,
 		       const struct pbft_members *m)
 {
-	if (begins_upgraded(r) || (r->st->summed && info->enabled >= PBFT_VERSION_PROPOSED_TIME))
-		return store_failed(r, pbft_store_enable_version(r->st, PBFT_VERSION_MVCC_SCALE) ?:
-				       pbft_wall_clock_distrust(r->st, info->head.time));
+	const u32 version = max_t(u32, info->enabled, begins_upgraded(r) ? PBFT_VERSION_MVCC_SCALE : 0);
+
+	if (r->st->summed && version >= PBFT_VERSION_PROPOSED_TIME)
+		return store_failed(r, pbft_store_enable_version(r->st, version) ?:
+				       pbft_wall_clock_distrust(r->st, r->st->head.time, r->o->time));
 	if (!info->enabled || r->st->summed)
 		return 0;
 	if (m->rules || (r->exceeds_old_mvcc && !strcmp(info->service, "mvcc")))
@@ -370,10 +372,11 @@ static int done(struct pbft_snap_consumer *c, const struct pbft_snap_info *info,
 {
 	struct restore *r = container_of(c, struct restore, consumer);
 	struct pbft_members m = { 0 };
-	int rc = check_id(r, info) ?: check_state_epoch(r, info) ?:
-		 pbft_restored_members(&m, info, r->o, r->err) ?: set_version(r, info, &m);
+	int rc;
 
-	r->st->head.time = info->head.time;
+	r->st->head.time = max(info->head.time, r->o->time);
+	rc = check_id(r, info) ?: check_state_epoch(r, info) ?:
+	     pbft_restored_members(&m, info, r->o, r->err) ?: set_version(r, info, &m);
 	rc = rc ?: store_failed(r, put_members(r->st, &m) ?: put_origin(r, info, &m) ?:
 				   drop_offers(r->st) ?: put_tree(r->st, tree) ?:
 				   pbft_store_commit(r->st));

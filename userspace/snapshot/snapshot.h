@@ -71,6 +71,11 @@ struct pbft_restore_opts {
 	const char *dir;
 	const struct pbft_cluster *cluster;
 	const char *id;		/* optional: the id that the snapshot must have, in hexadecimal */
+	/*
+	 * Optional: a recent time, the same for all replicas, in ns since 1970. No primary can take the
+	 * new cluster's time below it, and with that its revisions.
+	 */
+	u64 time;
 	/* Ids of clients to admit although they were revoked or unknown in the snapshot. */
 	const u32 *new_clients;
 	u32 n_new_clients;

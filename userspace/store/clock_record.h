@@ -16,9 +16,9 @@ union pbft_wall_clock {
 };
 
 /* A snapshot's time may be ahead, and even the first write must not take its revision from that. */
-static inline int pbft_wall_clock_distrust(struct pbft_store *st, u64 agreed)
+static inline int pbft_wall_clock_distrust(struct pbft_store *st, u64 agreed, u64 floor)
 {
-	const union pbft_wall_clock w = { .agreed_time = agreed, .floor = 1 };
+	const union pbft_wall_clock w = { .agreed_time = agreed, .floor = floor ?: 1 };
 
 	return pbft_state_put_numbers(st, PBFT_SESSION_WALL_CLOCK, 0, w.number, ARRAY_SIZE(w.number));
 }

@@ -198,6 +198,9 @@ static int write_bundles(const struct init *in)
 	strcpy(b.service, in->service);
 	if (in->from)
 		hex_text(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
+	/* Only mvcc needs the time, and no earlier release reads its bundles anyway. */
+	if (in->from && !strcmp(in->service, "mvcc") && in->retain)
+		b.time = clock_ns(CLOCK_REALTIME);
 	for (u32 i = 0; !rc && i < in->n; i++) {
 		memcpy(b.key, in->machine[i].key.key, sizeof(b.key));
 		bundle_name(name, in->machine[i].endpoint);
@@ -205,6 +208,7 @@ static int write_bundles(const struct init *in)
 	}
 	b.role = BUNDLE_CLIENT;
 	b.snapshot[0] = 0;
+	b.time = 0;
 	memcpy(b.key, in->client.key, sizeof(b.key));
 	rc = rc ?: bundle_write(in->cmd, &b, in_dir(in, CLIENTS_BUNDLE));
 	explicit_bzero(b.key, sizeof(b.key));

@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "apply/apply.h"
 #include "lib/certificate/certificate.h"
 #include "lib/certificate/save.h"
 #include "lib/cli/default_paths.h"
@@ -141,6 +142,17 @@ static int check_options(const struct join *j)
 		return usage_error(j->cmd, "the cluster begins with snapshot %.8s: name its file by --restore",
 				   j->b.snapshot);
 	return 0;
+}
+
+/* A restore from a time that lies ahead would raise the revisions above those of later restores. */
+static int check_time(const struct join *j)
+{
+	const u64 now = clock_ns(CLOCK_REALTIME);
+
+	if (j->b.time <= now + PBFT_TIME_LEAD_MAX || exists(in_state(j, "db/data.mdb").s))
+		return 0;
+	return failed(j->cmd, "the bundle was made %llu s in the future: correct this machine's clock, or correct that of the machine that ran pbftctl init and run that again",
+		      (unsigned long long)((j->b.time - now) / NSEC_PER_SEC));
 }
 
 /*
@@ -335,7 +347,7 @@ static int restore(const struct join *j, const char *db)
 	 */
 	const struct pbft_restore_opts o = {
 		.dir = db, .cluster = c, .new_clients = ids, .n_new_clients = c->n_clients,
-		.id = j->b.snapshot,
+		.id = j->b.snapshot, .time = j->b.time,
 	};
 	struct pbft_snap_info info = { 0 };
 	struct pbft_snap_file f;
@@ -549,7 +561,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	};
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), j.arg, 1, 1 + VALUES_MAX) ?:
 		 bundle_read(cmd, &j.b, j.arg[0]) ?: find_paths(&j) ?: check_options(&j) ?:
-		 check_files(&j) ?: check_key(&j) ?: check_database(&j);
+		 check_time(&j) ?: check_files(&j) ?: check_key(&j) ?: check_database(&j);
 
 	if (!rc)
 		rc = j.b.role == BUNDLE_CLIENT ? join_client(&j) : join_replica(&j);
