@@ -347,6 +347,75 @@ static void restore(void)
 	direct_close();
 }
 
+static void restore_at_version_4(void)
+{
+	s64 saved, first;
+
+	direct_open(1u << 30);
+	pbft_store_enable_version(direct.st, 4);
+	saved = put_many("a", 5);
+	direct_restore();
+	first = GET("a") ? 0 : direct_response->revision;
+	ok(first > saved + U32_MAX && direct_response->kvs->mod_revision == saved,
+	   "from cluster version 4 on, even the first read after a restore has a new revision");
+	ok(direct_revision() == first && put_many("a", 1) == first + 1, "the revision jumps only once");
+	direct_close();
+}
+
+/* Begin a history of @idle batches without a write, and then @count puts of @value. */
+static void write_history(u32 idle, const char *value, u32 count)
+{
+	u8 op[64];
+
+	pbft_store_enable_version(direct.st, 4);
+	while (idle--)
+		direct_execute(101, "", 0);
+	while (count--)
+		direct_execute(101, op, pbft_kv_put(op, sizeof(op), "a", 1, value, strlen(value)));
+}
+
+/* Return the error of a watch that has seen five puts, and then meets a store with this history. */
+static int meet_history(u32 idle, const char *value, u32 count)
+{
+	struct pbft_mvcc *m;
+	struct watcher w, later;
+	u64 now;
+
+	direct_open(1u << 30);
+	write_history(0, "seen", 5);
+	watch(&w, "a", "", 2);
+	pbft_mvcc_watch_pause(w.w, true);
+	direct_run(2 * DIRECT_TIMEOUT);
+	m = direct.m;
+	now = fake_now;
+	direct.m = NULL;
+	direct_close();
+
+	direct_open(1u << 30);
+	pbft_mvcc_close(direct.m);
+	direct.m = m;
+	fake_now = now;
+	write_history(idle, value, count);
+	pbft_mvcc_watch_pause(w.w, false);
+	direct_run(4 * DIRECT_TIMEOUT);
+	watch(&later, "a", "", 0);
+	put_as_other("a", 9);
+	direct_run(5 * MS);
+	ok(!later.err && later.events == 9, "a new watch follows the history that the cluster has");
+	pbft_mvcc_watch_close(later.w);
+	pbft_mvcc_watch_close(w.w);
+	direct_close();
+	return w.err && w.events != 5 ? -1 : w.err;
+}
+
+static void other_history(void)
+{
+	ok(!meet_history(0, "seen", 8), "a watch continues on the history that it has seen");
+	ok(meet_history(0, "seen", 3) == PBFT_MVCC_COMPACTED, "it ends on a shorter one");
+	ok(meet_history(0, "else", 8) == PBFT_MVCC_COMPACTED, "and on a longer one with other values");
+	ok(meet_history(1, "seen", 8) == PBFT_MVCC_COMPACTED, "and on one with other batches");
+}
+
 int main(void)
 {
 	costs();
@@ -358,5 +427,7 @@ int main(void)
 	compaction();
 	future_start();
 	restore();
+	restore_at_version_4();
+	other_history();
 	return done_testing();
 }

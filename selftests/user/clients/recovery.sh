@@ -15,9 +15,6 @@ drop()
 		nft add chain inet path in '{ type filter hook prerouting priority -500; }' &&
 		nft add rule inet path in "$@" drop
 }
-has_marked() { grep -q created seen && [ "$(agreed_time)" != "$before" ]; }
-agreed_time() { pbftctl show "$(db 0)" --json | grep -o '"time": *[0-9]*'; }
-has_ended() { app put other x && grep -q compact_revision seen; }
 start_machines() { for n in 0 1 2 3; do run $n; done; }
 
 skip_without curl nft ss
@@ -25,6 +22,7 @@ skip_without curl nft ss
 ip link set lo mtu 1500 gso_max_segs 1
 # Replies expire after TimeoutMax, which is here before the client gives a request up.
 join_all --set Timeout=500ms --set TimeoutMax=4s
+within 120 has_version 4 || bail "the cluster does not reach version 4"
 pbft-etcd -c app/cluster.conf -k app/client.key -l ./socket --timeout 3 2>log.gateway &
 gateway=$!
 pids="$pids $!"
@@ -36,25 +34,29 @@ pbft-etcd -c app/cluster.conf -k app/client.key -l ./reader 2>log.reader &
 reader=$!
 pids="$pids $!"
 logs reader listening || bail "the second gateway does not start"
-app put other 0 || bail "no answer"
-before=$(agreed_time)
 curl -sN --noproxy '*' -m 300 --unix-socket reader http://a/v3/watch -d '{"create_request":{"key":"YQ=="}}' >seen &
 pids="$pids $!"
-within 120 has_marked || bail "the second gateway orders nothing"
+pbft-kv -c app/cluster.conf -k app/client.key watch a --rev 2 >watched 2>&1 &
+watcher=$!
+pids="$pids $!"
+within 120 grep -q created seen || bail "the second gateway does not watch"
 for n in 1 2 3 4 5; do within 120 put || bail "the gateway does not write"; done
+within 120 put bGFzdA== && within 120 grep -q bGFzdA== seen && within 120 grep -q last watched ||
+	bail "the watchers get no events"
 ask http://a/v3/watch -d '{"create_request":{"key":"YQ=="}}' >events &
 pids="$pids $!"
 within 120 grep -q created events || bail "no watch"
 # The gateway is stopped, so that it first meets a cluster that has passed its revision again.
-kill -STOP $gateway $reader
+kill -STOP $gateway $reader $watcher
 stop 0 1 2 3 && rm -r m? && mv copy/* . && start_machines
-for n in 1 2 3 4 5 6 7 8; do app put other $n || bail "new clients are not served"; done
-kill -CONT $gateway $reader
+for n in $(seq 20); do app put other "$n" || bail "new clients are not served"; done
+kill -CONT $gateway $reader $watcher
 healthy
 check_is "after a cold copy, /health is false although reads work" $? 1
 check "the gateway writes again" within 120 put
 check "its watch has ended as compacted" within 120 grep -q compact_revision events
-check "so has that of a gateway whose clients only read" within 120 has_ended
+check "so has that of a gateway whose clients only read" within 120 grep -q compact_revision seen
+check "and that of a program that only reads" within 120 grep -q compacted watched
 check "it is healthy then" within 120 healthy
 
 from_port=$(ss -Huanp | sed -n "/pid=$gateway,/s/^[^:]*:\([0-9]*\) .*/\1/p")

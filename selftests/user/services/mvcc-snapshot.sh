@@ -27,7 +27,8 @@ sed -i '/^\[Cluster\]/a Epoch = 2' cluster.conf
 for i in 0 1 2 3; do ctl snapshot restore backup -c cluster.conf --db db.$i; done
 for i in 0 1 2 3; do start $i --genesis --service mvcc; done
 
-check "the restored revision is that of the snapshot" [ "$(kv 100 revision)" = "$saved" ]
+check "the revision has not fallen, even before a write" [ "$(kv 100 revision)" -gt "$seen" ]
+check "a key keeps its revision" [ "$(kv 100 range leased | cut -f 1)" = "$saved" ]
 kv 100 watch a --rev 2 --count 2 | cmp - events
 ok $? "a restore keeps the history of a key"
 kv 100 get -0 large | cmp - large

@@ -6,11 +6,11 @@
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"
 
-# The first write comes at once, before any vote on the cluster version.
+# The first operation is a read. It comes at once, before any vote on the cluster version.
 rises()
 {
 	restore "$1"
-	app put key "$1" && before=$last && last=$(app revision) && [ "$last" -gt "$before" ]
+	first=$(app revision) && [ "$first" -gt "$last" ] && app put key "$1" && last=$(app revision)
 	ok $? "restoring $2 raises the revision"
 	diag "revision $last"
 }
@@ -26,6 +26,18 @@ rises restored "a snapshot of the restored cluster"
 rises restored "that one again"
 rises original "the oldest one"
 check "revisions have at most 14 digits, as Lua needs" [ ${#last} -le 14 ]
+
+# A Byzantine primary may propose any old time, as this one does.
+mkdir behind
+printf '#!/bin/sh\ncase "$*" in *m0/*) export LD_PRELOAD=%s CLOCK_AHEAD=-3600; esac\nexec %s "$@"\n' \
+	"$wrong_clock" "$bin/pbftd" >behind/pbftd
+chmod +x behind/pbftd
+PATH=$dir/behind:$PATH
+rises original "with a primary whose clock is an hour behind"
+rm -r behind
+LD_PRELOAD=$wrong_clock CLOCK_AHEAD=3600 ctl init a b c d --from original -o ahead
+check "a bundle from a clock that is ahead is refused" \
+	exits 1 'in the future' pbftctl join ahead/a.bundle --userspace --dir a --restore original
 
 cp app/cluster.conf current.conf
 restore original

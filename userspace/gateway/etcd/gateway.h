@@ -119,11 +119,9 @@ struct gateway {
 
 	/* The state of outage detection and automatic compaction (monitor.c). */
 	s64 revision;			/* latest revision that the cluster has reported */
+	s64 probed_revision;		/* @revision at @probed_at */
 	u64 answered_at, probed_at;
 	u64 ordered_at;			/* when /health last saw an operation ordered */
-	bool marking;			/* see mark_history() */
-	s64 marked;
-	u64 marked_at;
 	u64 reverted, too_large;	/* the sessions that @client has given up, by cause */
 	u64 size, limit, limit_due;	/* of the store, in bytes; when to ask for the limit */
 	bool probing, no_leader, wrong_service, revoked;

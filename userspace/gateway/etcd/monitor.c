@@ -8,7 +8,6 @@
 #include "lib/cli/cli.h"
 
 #define PROBE_INTERVAL	NSEC_PER_SEC
-#define MARK_INTERVAL	(5 * NSEC_PER_SEC)
 #define LIMIT_INTERVAL	(30 * NSEC_PER_SEC)
 #define OUTAGE_TIME	(5 * NSEC_PER_SEC)
 
@@ -106,12 +105,22 @@ void monitor_response(struct gateway *g, int err, const struct pbft_mvcc_respons
 	log_space(g, was_full);
 }
 
+/* The cluster has gone back to an older state. */
+static void forget_revisions(struct gateway *g)
+{
+	g->revision = 0;
+	g->compacted = 0;
+	memset(g->samples, 0, sizeof(g->samples));
+}
+
 static void probed(void *arg, int err, struct pbft_mvcc_response *res)
 {
 	struct gateway *g = arg;
 
 	g->probing = false;
 	g->revoked &= !res;
+	if (res && res->revision < g->probed_revision)
+		forget_revisions(g);
 	monitor_response(g, err, res);
 	pbft_mvcc_response_free(res);
 }
@@ -158,7 +167,6 @@ static void report_outage(struct gateway *g)
 	fail_streams(g, ERR_NO_LEADER);
 }
 
-/* The cluster may have gone back to an older state, so forget its revisions. */
 static void notice_new_session(struct gateway *g)
 {
 	struct pbft_client_stats stats = { 0 };
@@ -171,32 +179,7 @@ static void notice_new_session(struct gateway *g)
 		return;
 	g->reverted = stats.reverted;
 	report_error("the replicas have gone back to an earlier state, so the gateway begins a new session and ends its watches");
-	g->revision = 0;
-	g->compacted = 0;
-	memset(g->samples, 0, sizeof(g->samples));
-}
-
-static void marked(void *arg, int err, struct pbft_mvcc_response *res)
-{
-	struct gateway *g = arg;
-
-	g->marking = false;
-	pbft_mvcc_response_free(res);
-}
-
-/*
- * A client notices that the replicas have gone back to a copy only if that lacks one of its own
- * requests. So order one without an effect now and then, unless the cluster is idle.
- */
-static void mark_history(struct gateway *g, u64 now)
-{
-	static const struct pbft_mvcc_request renew_none = { .type = PBFT_MVCC_RENEW };
-
-	if (g->marking || !g->n_conns || g->revision == g->marked || now < g->marked_at + MARK_INTERVAL)
-		return;
-	g->marking = !pbft_mvcc_submit(g->mvcc, &renew_none, 0, marked, g);
-	g->marked = g->revision;
-	g->marked_at = now;
+	forget_revisions(g);
 }
 
 static void follow_limit(struct gateway *g, u64 now)
@@ -217,9 +200,9 @@ void monitor_tick(struct gateway *g, u64 now)
 	if (!g->probing && (!g->probed_at || now > g->probed_at + interval)) {
 		g->probing = !pbft_mvcc_submit(g->mvcc, &read_status, 0, probed, g);
 		g->probed_at = now;
+		g->probed_revision = g->revision;
 	}
 	notice_new_session(g);
-	mark_history(g, now);
 	follow_limit(g, now);
 	compact(g, now);
 }

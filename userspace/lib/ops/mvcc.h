@@ -59,6 +59,11 @@ enum mvcc_opcode {
  */
 #define MVCC_LIST_DELETED (1u << 6)
 #define MVCC_CURSOR_MAX	(12 + 2 * MVCC_BOUND_MAX)
+/*
+ * Another of that version: the poll has a witness, which is a revision(8) and its fingerprint(8), and
+ * its result has the fingerprint of the revision in which it ends. A fingerprint of 0 says nothing.
+ */
+#define MVCC_WITNESS	(1u << 5)
 
 /* The results of a range request come in pages. This tells whether another page follows. */
 enum mvcc_page_end {

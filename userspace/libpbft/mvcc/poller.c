@@ -19,8 +19,9 @@
  */
 #define UNWATCHED_PAGES	16
 #define UNWATCHED_PAUSE	(10 * NSEC_PER_MSEC)
-/* A cluster before version 4 refuses the flag MVCC_LIST_DELETED. It is tried again after this time. */
-#define LIST_RETRY	(60 * NSEC_PER_SEC)
+/* A cluster before version 4 refuses these flags. They are tried again after this time. */
+#define V4_FLAGS	(MVCC_LIST_DELETED | MVCC_WITNESS)
+#define V4_RETRY	(60 * NSEC_PER_SEC)
 
 static mvcc_reply_fn page_arrived;
 
@@ -29,7 +30,7 @@ static struct mvcc_poller *to_poller(struct mvcc_task *t)
 	return container_of(t, struct mvcc_poller, task);
 }
 
-static void stop(struct mvcc_poller *f)
+void mvcc_poller_stop(struct mvcc_poller *f)
 {
 	f->state = MVCC_POLLER_FREE;
 	mvcc_task_end(&f->task);
@@ -42,7 +43,7 @@ static void finish(struct mvcc_poller *f, int err, u64 resume)
 		mvcc_watches_check(f->task.m->watches);
 	else if (err)
 		mvcc_watches_fail(f, err, resume);
-	stop(f);
+	mvcc_poller_stop(f);
 }
 
 static bool is_inside_revision(const struct mvcc_poller *f)
@@ -54,7 +55,7 @@ static u32 flags_to_send(const struct mvcc_poller *f)
 {
 	const bool brief = f->kind < MVCC_POLL_PREVIOUS && f->replies >= SHARED_REPLIES;
 
-	return (f->flags & ~(brief ? PBFT_MVCC_PREV_KV : 0)) | (f->lists ? MVCC_LIST_DELETED : 0) |
+	return (f->flags & ~(brief ? PBFT_MVCC_PREV_KV : 0)) | (f->v4 ? V4_FLAGS : 0) |
 	       (is_inside_revision(f) ? MVCC_NO_WAIT : 0);
 }
 
@@ -72,17 +73,22 @@ static enum mvcc_mode mode_of(const struct mvcc_poller *f)
  */
 static void poll_events(struct mvcc_poller *f)
 {
+	const struct mvcc_watches *ws = f->task.m->watches;
 	const bool rest = is_inside_revision(f);
 	u8 buf[MVCC_FIELDS_MAX + MVCC_CURSOR_MAX];
 	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 
 	f->sent_at = now_ns();
-	f->lists = f->cursor.len || f->sent_at >= f->task.m->watches->list_from;
+	f->v4 = f->cursor.len || f->sent_at >= ws->v4_from;
 	mvcc_put(&w, flags_to_send(f), 1);
 	mvcc_put_pos(&w, f->at);
 	mvcc_put(&w, rest ? f->at.rev : f->through, 8);
 	mvcc_put(&w, rest ? 0 : f->task.m->client->batch, 8);
 	mvcc_put_range(&w, f->span.range.key, f->span.range.end);
+	if (f->v4) {
+		mvcc_put(&w, ws->witness, 8);
+		mvcc_put(&w, ws->fingerprint, 8);
+	}
 	if (f->permissions || f->cursor.len)
 		mvcc_put(&w, f->permissions, 8);
 	mvcc_put_bytes(&w, f->cursor.data, f->cursor.len);
@@ -213,32 +219,44 @@ static void update_pause(const struct mvcc_poller *f, bool more)
 		ws->unwatched = f->n_events && !f->watched && !more ? ws->unwatched + 1 : 0;
 }
 
+/*
+ * With PBFT_MVCC_COMPACTED, watches must start at @resume or after. If that is not above the revision
+ * that we polled from, the cluster has gone back to a snapshot or a copy. It is 0 if the cluster has
+ * used the witness's revision again since.
+ */
+static void refused(struct mvcc_poller *f, int err, u64 resume)
+{
+	const bool lost = err == PBFT_MVCC_COMPACTED && resume <= f->after;
+	struct pbft_mvcc *m = f->task.m;
+
+	if (err == PBFT_MVCC_COMPACTED)
+		m->revision = lost ? resume : max(m->revision, resume);
+	if (resume || !lost)
+		finish(f, err, resume);
+	if (lost)
+		mvcc_forget_history(m);
+}
+
 static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
 {
+	struct mvcc_watches *ws = t->m->watches;
 	struct mvcc_poller *f = to_poller(t);
+	u64 revision, fingerprint;
 	struct mvcc_pos end;
 	bool more;
 
-	if (err == PBFT_MVCC_MALFORMED && f->lists && !f->cursor.len) {
-		t->m->watches->list_from = now_ns() + LIST_RETRY;
+	if (err == PBFT_MVCC_MALFORMED && f->v4 && !f->cursor.len) {
+		ws->v4_from = now_ns() + V4_RETRY;
 		poll_events(f);
 		return;
 	}
 	if (err) {
-		const u64 resume = mvcc_get(r, 8);
-
-		/*
-		 * Older history is compacted, so later watches must start at @resume or after. If
-		 * that is not above the revision that we polled from, the cluster lacks a revision
-		 * that this client has seen, so it must have been restored from a backup.
-		 */
-		if (err == PBFT_MVCC_COMPACTED)
-			t->m->revision = resume <= f->after ? resume : max(t->m->revision, resume);
-		finish(f, err, resume);
+		refused(f, err, mvcc_get(r, 8));
 		return;
 	}
 	end = mvcc_get_pos(r);
 	more = mvcc_get(r, 1);
+	fingerprint = f->v4 ? mvcc_get(r, 8) : 0;
 	decode_events(f, r);
 	if (f->arena.err || r->bad || mvcc_before(end, f->at)) {
 		finish(f, f->arena.err ?: -EBADMSG, 0);
@@ -246,7 +264,12 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	}
 	f->replies++;
 	f->at = end;
-	t->m->revision = max(t->m->revision, end.rev - !end.index);
+	revision = end.rev - !end.index;
+	t->m->revision = max(t->m->revision, revision);
+	if (fingerprint && revision > ws->witness) {
+		ws->witness = revision;
+		ws->fingerprint = fingerprint;
+	}
 	skip_unwatched(f);
 	if (is_inside_revision(f)) {
 		poll_events(f);
@@ -262,7 +285,7 @@ static void poller_timer(struct mvcc_task *t, u64 now)
 
 	f->through = max(f->through, t->m->revision);
 	if (t->m->closing)
-		stop(f);
+		mvcc_poller_stop(f);
 	else
 		poll_events(f);
 }

@@ -272,7 +272,7 @@ void mvcc_call_abandon(struct mvcc_call *c);
  */
 int mvcc_admin_send(struct mvcc_call *c);
 
-/* watch.c: end all watches as compacted, because the history may have become another one. */
-void mvcc_watches_end(struct mvcc_watches *ws);
+/* watch.c: the history has become another one. Forget its revisions, and end all watches as compacted. */
+void mvcc_forget_history(struct pbft_mvcc *m);
 
 #endif /* PBFT_LIBPBFT_MVCC_PRIV_H */

@@ -393,9 +393,7 @@ static void run(struct pbft_mvcc *m)
 {
 	if (m->reverted != m->client->stats.reverted) {
 		m->reverted = m->client->stats.reverted;
-		m->revision = 0;
-		if (m->watches)
-			mvcc_watches_end(m->watches);
+		mvcc_forget_history(m);
 	}
 	run_timers(m, now_ns());
 	m->blocked = false;

@@ -87,11 +87,21 @@ void mvcc_watches_check(struct mvcc_watches *ws)
 			check_soon(w);
 }
 
-void mvcc_watches_end(struct mvcc_watches *ws)
+void mvcc_forget_history(struct pbft_mvcc *m)
 {
+	struct mvcc_watches *ws = m->watches;
 	struct pbft_mvcc_watch *w;
 
+	m->revision = 0;
+	if (!ws)
+		return;
+	ws->witness = 0;
+	ws->fingerprint = 0;
+	for (struct mvcc_poller *f = ws->poller; f < ws->poller + MVCC_POLLERS; f++)
+		if (f->state != MVCC_POLLER_FREE)
+			mvcc_poller_stop(f);
 	list_for_each_entry(w, &ws->all, node) {
+		w->known = 0;
 		if (w->ended || !w->cursor.next)
 			continue;
 		w->interrupted = true;
@@ -133,6 +143,10 @@ static void status_arrived(struct mvcc_task *t, void *range, int err, struct mvc
 		fail(w, err ?: -EBADMSG, 0);
 		return;
 	}
+	if ((u64)u.revision < w->known)
+		mvcc_forget_history(t->m);
+	if (w->interrupted)
+		return;
 	mvcc_get(r, 1);		/* whether it is full; from here on, fields may be missing */
 	permissions = mvcc_get(r, 8);
 	if (permissions != ws->permissions)
@@ -153,6 +167,7 @@ static int send_status(struct pbft_mvcc_watch *w)
 	struct mvcc_range *range = w->task.m->watches->permissions ? &w->cursor.span.range : NULL;
 	struct pbft_kv_writer fields = MVCC_FIELDS;
 
+	w->known = w->task.m->revision;
 	mvcc_put(&fields, w->start, 8);
 	if (range)
 		mvcc_put_range(&fields, range->key, range->end);

@@ -55,12 +55,13 @@ struct pbft_mvcc_watch {
 	struct list_head node;	/* in watches->all */
 	struct pbft_interval keys;	/* in watches->index while the watch is live */
 	u64 start;
+	u64 known;		/* m->revision when the read of @task was queued */
 	/* The watch has no event outside of these indexes of the page that is being delivered. */
 	size_t first, last;
 	bool member;		/* the group's cursor stands for @cursor */
 	bool checked;		/* the client may read the range, under watches->permissions */
 	bool paused, ended, closed;
-	bool interrupted;	/* its timer is to end it: see mvcc_watches_end() */
+	bool interrupted;	/* its timer is to end it: see mvcc_forget_history() */
 	pbft_mvcc_watch_fn fn;
 	void *arg;
 	struct mvcc_cursor cursor;
@@ -88,7 +89,7 @@ struct mvcc_poller {
 	/* Deleted keys that the page omits, because nobody watched them; the end is empty if none. */
 	struct mvcc_range skipped;
 	bool spoiled;		/* a watch of those keys has appeared, so the page goes to nobody */
-	bool lists;		/* the last poll has had the flag MVCC_LIST_DELETED */
+	bool v4;		/* the last poll has had the flags of cluster version 4 */
 	u64 permissions;	/* those of the watches when this poller started */
 	u64 sent_at;
 	u32 replies;
@@ -115,7 +116,8 @@ struct mvcc_watches {
 	u64 pause;
 	/* The revision at which a poll has last stopped to wait for the events of a large deletion. */
 	u64 blocked;
-	u64 list_from;			/* until this time, polls omit the flag MVCC_LIST_DELETED */
+	u64 v4_from;			/* until this time, polls omit the flags of cluster version 4 */
+	u64 witness, fingerprint;	/* the latest revision that a poll has reached: see MVCC_WITNESS */
 	u64 unwatched;			/* consecutive pages that only had events of other keys */
 	/* The watch whose callback is running, and which must not be freed meanwhile. */
 	struct pbft_mvcc_watch *calling;
@@ -147,6 +149,7 @@ void mvcc_watches_plan(struct mvcc_task *t, u64 now);
 
 /* Poll for the events that @f describes. */
 void mvcc_poller_start(struct mvcc_poller *f, struct pbft_mvcc *m, u64 now);
+void mvcc_poller_stop(struct mvcc_poller *f);
 
 /* ---- watch_deliver.c -------------------------------------------------------------- */
 

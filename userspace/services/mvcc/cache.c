@@ -14,7 +14,8 @@
 
 void mvcc_offer_stamp(const struct mvcc *m)
 {
-	pbft_offer_stamp(m->op, m->revision + 1, m->revision);
+	if (!mvcc_must_jump(m))
+		pbft_offer_stamp(m->op, m->revision + 1, m->revision);
 }
 
 bool mvcc_begin_from_stamp(struct mvcc *m)

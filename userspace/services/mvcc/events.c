@@ -43,6 +43,7 @@ struct poll {
 	/* The parts of @range that the client may read, in ascending order. */
 	struct mvcc_range part[PBFT_ROLE_PREFIXES_MAX];
 	u32 parts;
+	u64 witness, fingerprint;	/* see MVCC_WITNESS */
 
 	u64 last;		/* the last revision whose events in the range have all been written */
 	struct mvcc_pos end;	/* history position at which the reply ends */
@@ -393,13 +394,17 @@ static int check_start(struct mvcc *m, const struct poll *p, u64 *resume)
 
 static bool decode_poll(const struct mvcc *m, struct mvcc_reader *r, struct poll *p, u64 *digest)
 {
-	const u32 known = PBFT_MVCC_PREV_KV | MVCC_NO_WAIT | (m->v4 ? MVCC_LIST_DELETED : 0);
+	const u32 known = PBFT_MVCC_PREV_KV | MVCC_NO_WAIT | (m->v4 ? MVCC_LIST_DELETED | MVCC_WITNESS : 0);
 
 	p->flags = mvcc_get(r, 1);
 	p->from = mvcc_get_pos(r);
 	p->revision = mvcc_get(r, 8);
 	p->batch = mvcc_get(r, 8);
 	p->range = mvcc_get_range(r, PBFT_MVCC_KEY_MAX);
+	if (p->flags & MVCC_WITNESS) {
+		p->witness = mvcc_get(r, 8);
+		p->fingerprint = mvcc_get(r, 8);
+	}
 	*digest = m->v3 && r->left ? mvcc_get(r, 8) : 0;
 	if (p->flags & MVCC_LIST_DELETED && r->left) {
 		p->end = p->from;
@@ -416,7 +421,7 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 	struct pbft_op *op = m->op;
 	u8 ends[PBFT_ROLE_PREFIXES_MAX][MVCC_SHORT_BOUND_MAX];
 	struct poll p = { 0 };
-	u64 digest, resume;
+	u64 digest, resume = 0, fingerprint = 0;
 	int ret = decode_poll(m, r, &p, &digest) ? find_parts(m, &p, digest, ends) : PBFT_MVCC_MALFORMED;
 
 	if (ret)
@@ -428,18 +433,23 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 		pbft_op_wait_for_batch(op);
 		return MVCC_ORDER;
 	}
-	ret = check_start(m, &p, &resume) ?: find_last(m, &p);
+	ret = mvcc_check_witness(m, p.witness, p.fingerprint) ?: check_start(m, &p, &resume) ?:
+	      find_last(m, &p);
 	if (ret > 0)
 		mvcc_put(m->out, resume, 8);
 	if (ret)
 		return ret;
-	m->out->len += 13;
+	m->out->len += p.flags & MVCC_WITNESS ? 21 : 13;
 	ret = p.until ? 0 : fill_page(m, &p);
 	if (!ret && p.until)
 		ret = list_deleted(m, &p);
 	mvcc_patch(m->out, start, p.end.rev, 8);
 	mvcc_patch(m->out, start + 8, p.end.index, 4);
 	mvcc_patch(m->out, start + 12, p.more, 1);
+	if (!ret && p.flags & MVCC_WITNESS) {
+		ret = mvcc_fingerprint(m, p.end.rev - !p.end.index, &fingerprint);
+		mvcc_patch(m->out, start + 13, fingerprint, 8);
+	}
 	mvcc_count_work(m, MVCC_PAGE_WORK - m->budget);
 	if (op->read && !p.found && !p.more && !(p.flags & MVCC_NO_WAIT))
 		wait_for_events(m, &p);

@@ -32,6 +32,20 @@ static int dispatch(struct mvcc *m, struct mvcc_reader *r)
 	return (operations[opcode].reads ? 0 : mvcc_check_writer(m)) ?: operations[opcode].run(m, r);
 }
 
+/* Begin the first revision after a restore, with an event of the empty key, which no client sees. */
+static int jump(struct mvcc *m)
+{
+	const struct pbft_slice none = { "", 0 };
+	struct mvcc_version old;
+	int err;
+
+	if (m->op->read)
+		return MVCC_ORDER;
+	err = mvcc_head(m, none, &old) ?: mvcc_append(m, none, &old, NULL, 0);
+	mvcc_commit(m);
+	return err;
+}
+
 /* Execute @op. Its result is MVCC_MAGIC, a result code, and the fields that its handler appends. */
 int mvcc_execute(const struct pbft_service_ops *s, struct pbft_op *op)
 {
@@ -50,10 +64,11 @@ int mvcc_execute(const struct pbft_service_ops *s, struct pbft_op *op)
 		return mvcc_kv_execute(op);
 	if (magic == MVCC_MAGIC_LONG)
 		m.key_max = PBFT_MVCC_LONG_KEY_MAX;
+	ret = mvcc_must_jump(&m) ? jump(&m) : 0;
 	revision = m.revision;
 	mvcc_put(m.out, MVCC_MAGIC, 1);
 	mvcc_put(m.out, 0, 1);
-	ret = dispatch(&m, &r);
+	ret = ret ?: dispatch(&m, &r);
 	if (ret < 0)
 		return ret;
 	op->order = ret == MVCC_ORDER;

@@ -123,6 +123,12 @@ static inline bool mvcc_clock_sleeps(const struct mvcc *m)
 	return m->v4 && m->meta.phase % 2;
 }
 
+/* From cluster version 4 on, no result has the revision of the snapshot that was restored. */
+static inline bool mvcc_must_jump(const struct mvcc *m)
+{
+	return m->v4 && m->restored != m->meta.restored;
+}
+
 /* The costs that count against a request's work limit. One unit of work is about 50 ns. */
 #define MVCC_STEP	1	/* cost of stepping to the next record */
 #define MVCC_SEEK	8	/* cost of looking up a record */
@@ -283,6 +289,13 @@ u64 mvcc_revision(const struct mvcc *m);
  * *@resume to the revision at which the history continues.
  */
 int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume);
+
+/* ---- recognizing another history (witness.c) ------------------------------------------- */
+
+/* The fingerprint is 0 if the history lacks @revision. Return 0 or -errno. */
+int mvcc_fingerprint(struct mvcc *m, u64 revision, u64 *fingerprint);
+/* Return PBFT_MVCC_COMPACTED if @revision has another fingerprint than the client has @seen. */
+int mvcc_check_witness(struct mvcc *m, u64 revision, u64 seen);
 
 /* ---- the newest version of each key (heads.c) ----------------------------------------- */
 
