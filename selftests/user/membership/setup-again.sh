@@ -52,7 +52,7 @@ check "and top" within 120 top_names
 check "trace looks a name up" exits 1 'no client' pbftctl trace ./m0 --client 9db
 ctl members -c app/cluster.conf -k app/client.key
 check "--id takes a name" app --id first put a b
-check "and refuses an unknown one" exits 2 'no client' app --id second put a b
+check "and refuses an unknown one" exits 2 'no client' app --id 1-2 put a b
 ctl invite db1 --client
 check "inviting a name again warns that the old key stays valid" grep -q 'stays valid' err
 check "a name of two clients is refused" exits 1 'both have' pbftctl change -c cluster/cluster.conf revoke db1

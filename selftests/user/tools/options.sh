@@ -27,7 +27,7 @@ kind()
 	done
 }
 
-kind "a client id" "100 0x64 1e2" "63 100.5 2147483648 1K" "pbft-kv -i" "pbft-bench --id" \
+kind "a client's id or name" "100 0x64 1e2 app 1K" "63 2147483648 -1" "pbft-kv -i" "pbft-bench --id" \
 	"pbft-redis -i" "pbft-etcd -i" "pbftctl trace --client"
 kind "a number" "10 0xa 1e1" "-1 1.5 x" "pbftd --self" "pbftd --generation" "pbft-kv --rev" \
 	"pbft-bench --depth" "pbftctl wait --seq" "pbftctl genconf --clients"

@@ -13,7 +13,7 @@ const char *parse_login_id(void *login, const char *text)
 	const char *expected = parse_value(&id, text, CLIENT_ID);
 
 	l->id = expected ? 0 : id;
-	l->name = expected && text[strspn(text, "-0123456789")] ? text : NULL;
+	l->name = expected && *text != '-' && text[strspn(text, "0123456789")] ? text : NULL;
 	return l->name ? NULL : expected;
 }
 

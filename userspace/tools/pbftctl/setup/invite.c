@@ -66,7 +66,7 @@ static int find_service(struct invite *v)
 	}
 	snprintf(path, sizeof(path), "%s/" CLIENTS_BUNDLE, v->dir);
 	if (access(path, F_OK))
-		return usage_error(v->cmd, "%s is missing: name the cluster's service by --service", path);
+		return usage_error(v->cmd, "%s is missing: name the directory that init has written by --dir, or the cluster's service by --service", path);
 	rc = bundle_read(v->cmd, &b, path);
 	strcpy(v->b.service, b.service);
 	bundle_free(&b);
