@@ -53,7 +53,7 @@ spec:
         - name: replica
           image: kpbft
           command: [pbftctl, join, /etc/pbft/bundle, --dir, /var/lib/pbft, --run, --]
-          args: [--metrics, "0.0.0.0:9100"]
+          args: [--metrics, "0.0.0.0:9100", --map-size, 2G]
           env:
             - name: POD
               valueFrom:
@@ -126,6 +126,12 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: pbft-etcd}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -173,3 +179,11 @@ spec:
           secret: {secretName: pbft-etcd-tls, defaultMode: 0440}
         - name: state
           emptyDir: {}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: pbft-etcd, namespace: kpbft}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: pbft-etcd}
