@@ -41,7 +41,7 @@ watcher=$!
 pids="$pids $!"
 within 120 grep -q created seen || bail "the second gateway does not watch"
 for n in 1 2 3 4 5; do within 120 put || bail "the gateway does not write"; done
-within 120 put bGFzdA== && within 120 grep -q bGFzdA== seen && within 120 grep -q last watched ||
+{ within 120 put bGFzdA== && within 120 grep -q bGFzdA== seen && within 120 grep -q last watched; } ||
 	bail "the watchers get no events"
 ask http://a/v3/watch -d '{"create_request":{"key":"YQ=="}}' >events &
 pids="$pids $!"

@@ -27,6 +27,9 @@ rises restored "that one again"
 rises original "the oldest one"
 check "revisions have at most 14 digits, as Lua needs" [ ${#last} -le 14 ]
 
+stop 3 && rm -r m3 && join_machine 3 --restore original && votes 3
+ok $? "a machine that has lost its disk joins again with the snapshot" err
+
 # A Byzantine primary may propose any old time, as this one does.
 mkdir behind
 printf '#!/bin/sh\ncase "$*" in *m0/*) export LD_PRELOAD=%s CLOCK_AHEAD=-3600; esac\nexec %s "$@"\n' \

@@ -230,7 +230,7 @@ static void refused(struct mvcc_poller *f, int err, u64 resume)
 	struct pbft_mvcc *m = f->task.m;
 
 	if (err == PBFT_MVCC_COMPACTED)
-		m->revision = lost ? resume : max(m->revision, resume);
+		m->revision = max(m->revision, resume);
 	if (resume || !lost)
 		finish(f, err, resume);
 	if (lost)

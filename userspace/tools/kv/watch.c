@@ -60,7 +60,9 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 		return;
 	w->done = true;
 	w->status = err == PBFT_MVCC_COMPACTED ? EXIT_NO : mvcc_exit_status(w->t, err);
-	if (err == PBFT_MVCC_COMPACTED)
+	if (err == PBFT_MVCC_COMPACTED && u->compacted <= 1)
+		report_error("the history counts as compacted, because the cluster has gone back to an earlier state; read the keys again");
+	else if (err == PBFT_MVCC_COMPACTED)
 		report_error("the events from revision %lld on are compacted, or were lost in a restore; the history resumes at revision %lld, so read the keys again",
 			     (long long)u->revision + 1, (long long)u->compacted);
 }
