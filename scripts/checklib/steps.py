@@ -21,14 +21,15 @@ CHECK, CI, ALL = "check", "ci", "all"
 EVERYTHING = ""
 # These tests and scripts are read only by the steps that name them, so that mending one of them
 # does not repeat all others.
+UNITS = r"selftests/(unit/[^/]+|members|mvcc|redis)/test-"
 SPECIAL = (r"selftests/(containers|coverage|model|mutants|soak|tracing)/(?!build\.mk)|"
-           r"selftests/(user|kselftest)/[^/]+/[^/]+\.sh$|selftests/unit/[^/]+/test-|"
-           r"scripts/(blackouts|check-|hibernate|install-test|packaging/test|upgrade)|"
+           rf"selftests/(user|kselftest)/[^/]+/[^/]+\.sh$|{UNITS}|"
+           r"scripts/(blackouts|check-|hibernate|install-test|packaging/(?!\w+\.mk)|upgrade)|"
            r"scripts/(check\.py|checklib/|lint|static)")
 CODE = (rf"(?!{SPECIAL})(Makefile|kmod/|uapi/|userspace/|selftests/|scripts/|"
         r"Documentation/(examples/|netlink/|operate/by-hand))")
 KSELFTESTS = CODE + "|selftests/kselftest/"
-MUTANTS = CODE + "|selftests/(mutants|unit|user)/"
+MUTANTS = f"{CODE}|{UNITS}|selftests/mutants/"
 CORE = (r"Makefile|kmod/(core|lib|shared)/|uapi/|userspace/include/|"
         r"selftests/(sim/|scenarios/|mutants/|tap)")
 DECODERS = r"kmod/(core/base/|core/core|shared/)|uapi/|userspace/include/|selftests/(fuzz/pro|tap)"
@@ -223,7 +224,7 @@ STEPS = [
          each(*map(static, ("clang", "clang_link", "coccinelle"))), "", "static", EVERYTHING),
     Step("coverage", ALL, "the tests reach each line of the core",
          each(one("coverage", make("coverage"), tap=False)), "", "build fuzz",
-         CODE + "|selftests/(coverage|unit)/"),
+         f"{CODE}|{UNITS}|selftests/coverage/"),
     Step("fuzz", ALL, "known inputs, then 20 s for each fuzzer",
          each(one("fuzz", make("fuzz FUZZ_TIME=" + os.environ.get("FUZZ_TIME", "20")))),
          "fuzz-build", "build fuzz"),
@@ -243,7 +244,7 @@ STEPS = [
          each(one("containers", f"flock {B}/check/fetch.lock scripts/fetch-kubernetes; "
                                 f"PBFT_BIN={B}/bin selftests/containers/kubernetes.sh")),
          "installed", "containers",
-         CODE + "|selftests/containers/|Documentation/operate/containers"),
+         CODE + "|selftests/containers/|scripts/packaging/|Documentation/operate/containers"),
     Step("redis", ALL, "pbft-redis with Redis' own tests",
          each(one("redis", "selftests/redis/upstream.sh")), "userspace", "units redis"),
     Step("archives", ALL, "the scripts that store a cluster of a new format",
@@ -278,7 +279,7 @@ STEPS = [
          "", "vm", "scripts/vm/|selftests/tap"),
     Step("installed", ALL, "DKMS, signing, and loading on demand",
          each(one("installed", "scripts/install-test.sh", vm=True)), "all", "check install",
-         CODE + "|scripts/install-test|Documentation/(man/|start/install)"),
+         CODE + "|scripts/(install-test|packaging/)|Documentation/(man/|start/install)"),
     Step("packages", ALL, "the Debian packages with systemd, on one VM and on four",
          each(one("packages", "scripts/packaging/test.sh", vm=True)), "all", "check install deb",
          EVERYTHING),
@@ -286,14 +287,14 @@ STEPS = [
          each(one("other-kernels", "scripts/check-kernels.sh", vm=True),
               one("newest-kernels", "STEPS='deps build kernel' scripts/check-debian13.sh",
                   vm=True)),
-         "all", "check debian13", KSELFTESTS + "|selftests/unit/|scripts/check-(deb|kernels)",
+         "all", "check debian13", f"{KSELFTESTS}|{UNITS}|scripts/check-(deb|kernels)",
          versions="scripts/check-kernels.sh --versions"),
     Step("arm64", ALL, "a cross build, and a cluster of x86-64 and arm64",
          each(one("arm64", make("check-arm64"), vm=True)), "all", "check arm64",
          KSELFTESTS + "|scripts/check-arm64"),
     Step("debian13", ALL, "the build and the demo on Debian 13",
          each(one("debian13", "STEPS='deps build demo' scripts/check-debian13.sh", vm=True)),
-         "", "debian13", CODE + "|selftests/unit/|scripts/check-debian13"),
+         "", "debian13", f"{CODE}|{UNITS}|scripts/check-debian13"),
     Step("debug-kernel", ALL, "all kselftests with KASAN and lockdep", debug_kernel,
          "all debug-build", "check kernels"),
 ]
