@@ -320,7 +320,8 @@ static void outage_in_a_sleep(void)
 	pbft_ticker_send(&t, now);
 	while (now < 500 * SEC)
 		pbft_ticker_wanted(&t, now += PBFT_TICK_PERIOD, PBFT_TICKS_ASLEEP);
-	ok((pbft_ticker_send(&t, now) & PBFT_TICK_TIME_MAX) <= 61000 - 8000,
+	/* Its next ticks only prompt the others, so look at the estimate itself. */
+	ok(t.estimate > 30 * SEC && t.estimate <= (61 - 8) * SEC,
 	   "an outage that begins in a sleep leaves a holder the time to resend its renewal");
 
 	t = (struct pbft_ticker){ .phase = 1, .alarm = U64_MAX };

@@ -97,6 +97,29 @@ static void test_allowance(void)
 	peers_stop(&p);
 }
 
+/* With seven replicas, the proposer may have an accomplice. */
+static void test_accomplice(void)
+{
+	struct pbft_config cfg;
+	struct pbft_core *c;
+
+	start();
+	cfg = p.cfg;
+	peers_stop(&p);
+	cfg.n = 7;
+	cfg.f = 2;
+	c = pbft_core_create(&cfg, p.now);
+	c->proposer = 1;
+	for (u32 i = 1; i < cfg.n; i++)
+		c->pace.peer[i].delay = i <= 2 ? 500 * MS : MS;
+	pbft_allowance_update(c);
+	ok(c->pace.allowance == 2 * MS + cfg.t_base / 1024, "nor can an accomplice of the proposer");
+	c->pace.peer[3].delay = 20 * MS;
+	pbft_allowance_update(c);
+	ok(c->pace.allowance > 40 * MS, "but a further slow backup can");
+	pbft_core_destroy(c);
+}
+
 static void test_agreement(void)
 {
 	const struct pbft_replacement *r;
@@ -333,6 +356,7 @@ static void test_many_clients(void)
 int main(void)
 {
 	test_allowance();
+	test_accomplice();
 	test_agreement();
 	test_memory();
 	test_machine();

@@ -91,6 +91,19 @@ static void test_blame(void)
 	ok(!client(OTHER_KEY)->suspicion.views_waited,
 	   "a key that has waited behind another's wrong MACs is not blamed");
 	peers_stop(&p);
+
+	start_as_backup();
+	peers_request(&p, OTHER_KEY, 1, 8);
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
+	p.now += p.cfg.t_base;
+	p.core->peers[1].status_at = p.now;
+	pbft_set_now(p.core, p.now);
+	pbft_clients_expired(p.core, p.cfg.t_base);
+	ok(!client(OTHER_KEY)->suspicion.views_waited,
+	   "nor is one whose batch is stuck while no quorum reports, as when the disks stall");
+	time_out(true);
+	ok(client(OTHER_KEY)->suspicion.views_waited == 1, "but it is once a quorum reports");
+	peers_stop(&p);
 }
 
 static void test_refusal(void)
