@@ -274,7 +274,7 @@ int __wrap_pbft_client_poll(struct pbft_client *c, u64 wait)
 
 /* ---- the interface for tests, declared in direct.h --------------------------------- */
 
-void direct_open(u64 limit)
+static void open_store(u64 limit)
 {
 	static u32 opened;
 	struct pbft_store_opts opts = {
@@ -287,6 +287,18 @@ void direct_open(u64 limit)
 		test_begin();
 	snprintf(name, sizeof(name), "db%u", opened++);
 	opts.dir = test_path(name);
+	if (pbft_apply_open(&direct.st, &opts, err, sizeof(err))) {
+		printf("Bail out! %s\n", err);
+		exit(1);
+	}
+	direct.st->opts.dir = "test store";
+	direct.st->apply->execute_vote = pbft_vote_execute;
+	pbft_waiters_init(&direct.waiters, direct.st);
+	memset(next_t, 0, sizeof(next_t));
+}
+
+void direct_open(u64 limit)
+{
 	fake_now = NSEC_PER_SEC;
 	direct = (struct direct){ .agreed = 1700000000 * NSEC_PER_SEC, .ticking = true };
 	cluster = (struct pbft_cluster){
@@ -295,17 +307,11 @@ void direct_open(u64 limit)
 	};
 	pbft_voters_init(&voters, &cluster.cfg);
 	client = (struct pbft_client){ .transport = &transport, .cluster = &cluster };
-	if (pbft_apply_open(&direct.st, &opts, err, sizeof(err)) || pbft_mvcc_open(&direct.m, &client)) {
-		printf("Bail out! %s\n", err);
-		exit(1);
-	}
-	direct.st->opts.dir = "test store";
-	direct.st->apply->execute_vote = pbft_vote_execute;
-	pbft_waiters_init(&direct.waiters, direct.st);
+	open_store(limit);
+	must(pbft_mvcc_open(&direct.m, &client));
 	INIT_LIST_HEAD(&to_order);
 	INIT_LIST_HEAD(&to_read);
 	INIT_LIST_HEAD(&waiting);
-	memset(next_t, 0, sizeof(next_t));
 	tick_at = 0;
 	memset(ticker, 0, sizeof(ticker));
 	for (u32 i = 0; i < VOTERS; i++)
@@ -322,6 +328,18 @@ void direct_close(void)
 		__wrap_pbft_client_poll(&client, U64_MAX);
 	pbft_waiters_destroy(&direct.waiters);
 	pbft_store_close(direct.st);
+}
+
+void direct_lose_history(void)
+{
+	const u64 limit = direct.st->opts.map_size;
+
+	pbft_waiters_destroy(&direct.waiters);
+	pbft_store_close(direct.st);
+	open_store(limit);
+	client.batch = 0;
+	while (!list_empty(&waiting))
+		list_move_tail(waiting.next, &to_read);
 }
 
 void direct_run(u64 ns)

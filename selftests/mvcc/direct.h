@@ -51,6 +51,8 @@ struct mvcc_reader direct_execute(u32 client, const void *op, u32 len);
 u64 direct_tick(u32 voter, u64 time);
 /* Act as if the store had been restored from a snapshot. */
 void direct_restore(void);
+/* Replace the store by an empty one. The client repeats its unanswered reads there. */
+void direct_lose_history(void);
 /* Count the records of type @type in the store's database. */
 u32 direct_records(enum mvcc_record type);
 

@@ -374,29 +374,21 @@ static void write_history(u32 idle, const char *value, u32 count)
 		direct_execute(101, op, pbft_kv_put(op, sizeof(op), "a", 1, value, strlen(value)));
 }
 
-/* Return the error of a watch that has seen five puts, and then meets a store with this history. */
-static int meet_history(u32 idle, const char *value, u32 count)
+/*
+ * Open a watch from @start after five puts, and return its error when it meets a store with this
+ * history instead. If it has got events of that store before its error, return -1.
+ */
+static int meet_history(s64 start, u32 idle, const char *value, u32 count)
 {
-	struct pbft_mvcc *m;
 	struct watcher w, later;
-	u64 now;
+	u32 seen;
 
 	direct_open(1u << 30);
 	write_history(0, "seen", 5);
-	watch(&w, "a", "", 2);
-	pbft_mvcc_watch_pause(w.w, true);
-	direct_run(2 * DIRECT_TIMEOUT);
-	m = direct.m;
-	now = fake_now;
-	direct.m = NULL;
-	direct_close();
-
-	direct_open(1u << 30);
-	pbft_mvcc_close(direct.m);
-	direct.m = m;
-	fake_now = now;
+	watch(&w, "a", "", start);
+	seen = w.events;
+	direct_lose_history();
 	write_history(idle, value, count);
-	pbft_mvcc_watch_pause(w.w, false);
 	direct_run(4 * DIRECT_TIMEOUT);
 	watch(&later, "a", "", 0);
 	put_as_other("a", 9);
@@ -405,15 +397,30 @@ static int meet_history(u32 idle, const char *value, u32 count)
 	pbft_mvcc_watch_close(later.w);
 	pbft_mvcc_watch_close(w.w);
 	direct_close();
-	return w.err && w.events != 5 ? -1 : w.err;
+	return w.err && w.events != seen ? -1 : w.err;
+}
+
+static void first_event(void)
+{
+	struct watcher w;
+
+	direct_open(1u << 30);
+	write_history(0, "seen", 1);
+	watch(&w, "a", "", 0);
+	put_many("a", 1);
+	direct_run(MS);
+	ok(w.events == 1, "asking for a fingerprint does not delay a watch's first event");
+	pbft_mvcc_watch_close(w.w);
+	direct_close();
 }
 
 static void other_history(void)
 {
-	ok(!meet_history(0, "seen", 8), "a watch continues on the history that it has seen");
-	ok(meet_history(0, "seen", 3) == PBFT_MVCC_COMPACTED, "it ends on a shorter one");
-	ok(meet_history(0, "else", 8) == PBFT_MVCC_COMPACTED, "and on a longer one with other values");
-	ok(meet_history(1, "seen", 8) == PBFT_MVCC_COMPACTED, "and on one with other batches");
+	ok(!meet_history(2, 0, "seen", 8), "a watch continues on the history that it has seen");
+	ok(meet_history(2, 0, "seen", 3) == PBFT_MVCC_COMPACTED, "it ends on a shorter one");
+	ok(meet_history(2, 0, "else", 8) == PBFT_MVCC_COMPACTED, "and on a longer one with other values");
+	ok(meet_history(2, 1, "seen", 8) == PBFT_MVCC_COMPACTED, "and on one with other batches");
+	ok(meet_history(0, 0, "else", 8) == PBFT_MVCC_COMPACTED, "so does one that has had no event yet");
 }
 
 int main(void)
@@ -428,6 +435,7 @@ int main(void)
 	future_start();
 	restore();
 	restore_at_version_4();
+	first_event();
 	other_history();
 	return done_testing();
 }

@@ -60,8 +60,9 @@ enum mvcc_opcode {
 #define MVCC_LIST_DELETED (1u << 6)
 #define MVCC_CURSOR_MAX	(12 + 2 * MVCC_BOUND_MAX)
 /*
- * Another of that version: the poll has a witness, which is a revision(8) and its fingerprint(8), and
- * its result has the fingerprint of the revision in which it ends. A fingerprint of 0 says nothing.
+ * Another of that version. The result has the fingerprint(8) of the revision in which it ends. The poll
+ * repeats the latest such revision(8) and fingerprint(8) as its witness, and fails if the history has
+ * changed there. A fingerprint of 0 means none.
  */
 #define MVCC_WITNESS	(1u << 5)
 
