@@ -70,11 +70,10 @@ int mvcc_op_compact(struct mvcc *m, struct mvcc_reader *r)
 /*
  * A compaction keeps the versions that its own revision has replaced. If they fill the store, no
  * write can follow, and the store would stay full. So when a full store is compacted to its last
- * revision, add a revision whose only event has the empty key, which nobody sees, and compact to that.
+ * revision, add an empty revision and compact to that.
  */
 int mvcc_compact_full_store(struct mvcc *m)
 {
-	struct mvcc_version old;
 	struct mvcc_event e;
 	int err;
 
@@ -86,8 +85,7 @@ int mvcc_compact_full_store(struct mvcc *m)
 		err = mvcc_event(m, (struct mvcc_pos){ m->revision, 1 }, &e);
 	if (err)
 		return err == -ENOENT ? 0 : err;
-	err = mvcc_head(m, no_key, &old) ?: mvcc_append(m, no_key, &old, NULL, 0);
-	mvcc_commit(m);
+	err = mvcc_add_empty_revision(m);
 	m->meta.releasing = 0;
 	mvcc_compact(m, m->revision);
 	return err;

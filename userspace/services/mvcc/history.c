@@ -320,6 +320,16 @@ void mvcc_commit(struct mvcc *m)
 	m->meta.restored = m->restored;
 }
 
+int mvcc_add_empty_revision(struct mvcc *m)
+{
+	const struct pbft_slice no_key = { "", 0 };
+	struct mvcc_version old;
+	const int err = mvcc_head(m, no_key, &old) ?: mvcc_append(m, no_key, &old, NULL, 0);
+
+	mvcc_commit(m);
+	return err;
+}
+
 int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume)
 {
 	struct mvcc_event e;

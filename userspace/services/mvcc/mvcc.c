@@ -32,18 +32,10 @@ static int dispatch(struct mvcc *m, struct mvcc_reader *r)
 	return (operations[opcode].reads ? 0 : mvcc_check_writer(m)) ?: operations[opcode].run(m, r);
 }
 
-/* Begin the first revision after a restore, with an event of the empty key, which no client sees. */
+/* Begin the first revision after a restore. */
 static int jump(struct mvcc *m)
 {
-	const struct pbft_slice none = { "", 0 };
-	struct mvcc_version old;
-	int err;
-
-	if (m->op->read)
-		return MVCC_ORDER;
-	err = mvcc_head(m, none, &old) ?: mvcc_append(m, none, &old, NULL, 0);
-	mvcc_commit(m);
-	return err;
+	return m->op->read ? MVCC_ORDER : mvcc_add_empty_revision(m);
 }
 
 /* Execute @op. Its result is MVCC_MAGIC, a result code, and the fields that its handler appends. */

@@ -281,6 +281,8 @@ int mvcc_append_deferred(struct mvcc *m, struct mvcc_deletion *d, struct pbft_sl
 			 const struct mvcc_version *old);
 /* Complete the current revision. Do nothing if no event was appended since the last call. */
 void mvcc_commit(struct mvcc *m);
+/* Add a revision whose only event has the empty key, which no client sees. */
+int mvcc_add_empty_revision(struct mvcc *m);
 /* Return the current revision. It includes writes that still await mvcc_commit(). */
 u64 mvcc_revision(const struct mvcc *m);
 /*
