@@ -39,11 +39,21 @@ static bool may_serve(const struct pbft_node *client, const struct pbft_cluster 
 	return was && !was->removed;
 }
 
-static void warn(const struct pbft_restore_opts *o, const char *what, u32 id, const char *why)
+/* Return "client ID", with the name if it has one. The text is valid until the next call. */
+static const char *label(const struct pbft_node *client)
+{
+	static char text[sizeof(client->name) + 32];
+
+	snprintf(text, sizeof(text), client->name[0] ? "client %u (%s)" : "client %u", client->id,
+		 client->name);
+	return text;
+}
+
+static void warn(const struct pbft_restore_opts *o, const char *who, const char *why)
 {
 	char text[PBFT_ERR_MAX];
 
-	snprintf(text, sizeof(text), "%s %u %s", what, id, why);
+	snprintf(text, sizeof(text), "%s %s", who, why);
 	if (o->warn)
 		o->warn(text);
 }
@@ -67,12 +77,12 @@ static int drop_clients(struct pbft_cluster *c, const struct pbft_cluster *old,
 		if (!old || !is_registered(c, client) || may_serve(client, old, o))
 			c->clients[kept++] = *client;
 		else if (c->n_admins)
-			warn(o, "client", client->id,
+			warn(o, label(client),
 			     "is not served, because it was revoked or unknown when the snapshot was saved; --new-client admits it");
 		else
 			return pbft_snap_fail(err, -EINVAL,
-					      "client %u was revoked or unknown when the snapshot was saved: remove it from the cluster file, or admit it by --new-client %u",
-					      client->id, client->id);
+					      "%s was revoked or unknown when the snapshot was saved: remove it from the cluster file, or admit it by --new-client %u",
+					      label(client), client->id);
 	}
 	c->n_clients = kept;
 	return 0;
@@ -96,7 +106,7 @@ static const struct pbft_role *role_of(const struct pbft_node *client,
 	const struct pbft_role *role = pbft_rules_role(old->rules, (was ?: client)->id);
 
 	if (!was)
-		warn(o, "client", client->id, role ?
+		warn(o, label(client), role ?
 		     "has another key than in the snapshot, and keeps the role of its id" :
 		     "has a key that the snapshot's cluster did not serve, and is unrestricted until \"pbftctl change assign\" gives it a role");
 	return role;
@@ -137,10 +147,13 @@ int pbft_restored_members(struct pbft_members *m, const struct pbft_snap_info *i
 	rc = rc ?: drop_clients(m->now, old, o, err);
 	if (!rc && info->members.rules)
 		rc = keep_rules(m, &info->members, o, err);
-	for (u32 i = 0; !rc && old && i < o->cluster->n_admins; i++)
+	for (u32 i = 0; !rc && old && i < o->cluster->n_admins; i++) {
+		char who[32];
+
+		snprintf(who, sizeof(who), "administrator %u", o->cluster->admins[i].id);
 		if (!pbft_cluster_admin(old, o->cluster->admins[i].sign_key))
-			warn(o, "administrator", o->cluster->admins[i].id,
-			     "was not an administrator when the snapshot was saved, and is one now");
+			warn(o, who, "was not an administrator when the snapshot was saved, and is one now");
+	}
 	if (!rc && o->cluster->n_admins && pbft_members_encode(m))
 		rc = pbft_snap_fail(err, -ENOMEM, "out of memory for the members");
 	if (rc || !o->cluster->n_admins)

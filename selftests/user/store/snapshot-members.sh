@@ -46,6 +46,9 @@ check "restore accepts a revoked client that --new-client names" \
 
 sed -i 's/^Epoch = 1/Epoch = 2/' cluster.conf
 cp cluster.conf client.conf
+sed '/^Id = 101$/a Name = billing' cluster.conf >named.conf
+ctl snapshot restore backup -c named.conf --db db.named
+check "the restore shows a client's name" grep -q 'client 101 (billing) is not served' err
 for i in 0 1 2 3; do ctl snapshot restore backup -c cluster.conf --db db.$i || bail "$(cat err)"; done
 check "the restore names the client that it leaves out" grep -q 'client 101 is not served' err
 start_four
