@@ -72,8 +72,8 @@ struct pbft_restore_opts {
 	const struct pbft_cluster *cluster;
 	const char *id;		/* optional: the id that the snapshot must have, in hexadecimal */
 	/*
-	 * Optional: a recent time, the same for all replicas, in ns since 1970. No primary can take the
-	 * new cluster's time below it, and with that its revisions.
+	 * Optional: the new cluster's least time, in ns since 1970, which must be the same on all replicas.
+	 * The first revision follows from the time, so this keeps a faulty primary from lowering it.
 	 */
 	u64 time;
 	/* Ids of clients to admit although they were revoked or unknown in the snapshot. */

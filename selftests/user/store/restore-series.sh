@@ -9,9 +9,11 @@
 # The first operation is a read. It comes at once, before any vote on the cluster version.
 rises()
 {
-	restore "$1"
-	first=$(app revision) && [ "$first" -gt "$last" ] && app put key "$1" && last=$(app revision)
-	ok $? "restoring $2 raises the revision"
+	file=$1 what=$2
+	shift 2
+	restore "$file" "$@"
+	first=$(app revision) && [ "$first" -gt "$last" ] && app put key "$file" && last=$(app revision)
+	ok $? "restoring $what raises the revision"
 	diag "revision $last"
 }
 save() { { votes 0 && ctl snapshot save m0 "$1"; } || bail "no snapshot: $(cat err)"; }
@@ -30,13 +32,14 @@ check "revisions have at most 14 digits, as Lua needs" [ ${#last} -le 14 ]
 stop 3 && rm -r m3 && join_machine 3 --restore original && votes 3
 ok $? "a machine that has lost its disk joins again with the snapshot" err
 
-# A Byzantine primary may propose any old time, as this one does.
+# A Byzantine primary may propose any old time. This one is only so far behind that it still proposes.
 mkdir behind
-printf '#!/bin/sh\ncase "$*" in *m0/*) export LD_PRELOAD=%s CLOCK_AHEAD=-3600; esac\nexec %s "$@"\n' \
+printf '#!/bin/sh\ncase "$*" in *m0/*) export LD_PRELOAD=%s CLOCK_AHEAD=-50; esac\nexec %s "$@"\n' \
 	"$wrong_clock" "$bin/pbftd" >behind/pbftd
 chmod +x behind/pbftd
 PATH=$dir/behind:$PATH
-rises original "with a primary whose clock is an hour behind"
+rises original "with a primary whose clock is behind"
+rises original "with that primary and without Retain" --set Retain=unset
 rm -r behind
 LD_PRELOAD=$wrong_clock CLOCK_AHEAD=3600 ctl init a b c d --from original -o ahead
 check "a bundle from a clock that is ahead is refused" \

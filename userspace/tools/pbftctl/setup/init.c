@@ -12,6 +12,7 @@
 
 #include "lib/config/setting.h"
 #include "lib/util/file.h"
+#include "store/format.h"
 #include "tools/pbftctl/backup/database.h"
 #include "tools/pbftctl/config/bundle.h"
 #include "tools/pbftctl/config/directory.h"
@@ -198,8 +199,8 @@ static int write_bundles(const struct init *in)
 	strcpy(b.service, in->service);
 	if (in->from)
 		hex_text(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
-	/* Only mvcc needs the time, and no earlier release reads its bundles anyway. */
-	if (in->from && !strcmp(in->service, "mvcc") && in->retain)
+	/* Earlier releases refuse a bundle with a time. They can use neither Retain nor such a snapshot. */
+	if (in->from && (in->retain || in->snapshot.enabled >= PBFT_VERSION_PROPOSED_TIME))
 		b.time = clock_ns(CLOCK_REALTIME);
 	for (u32 i = 0; !rc && i < in->n; i++) {
 		memcpy(b.key, in->machine[i].key.key, sizeof(b.key));
