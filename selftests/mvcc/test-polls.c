@@ -384,11 +384,17 @@ static int meet_history(s64 start, u32 idle, const char *value, u32 count)
 	u32 seen;
 
 	direct_open(1u << 30);
-	write_history(0, "seen", 5);
+	write_history(0, "seen", 1);
+	/* An earlier watch leaves a witness, which the other history may confirm. */
+	watch(&w, "a", "", 0);
+	pbft_mvcc_watch_close(w.w);
+	direct_run(2 * DIRECT_TIMEOUT);
+	write_history(0, "seen", 4);
 	watch(&w, "a", "", start);
 	seen = w.events;
 	direct_lose_history();
-	write_history(idle, value, count);
+	write_history(0, "seen", 1);
+	write_history(idle, value, count - 1);
 	direct_run(4 * DIRECT_TIMEOUT);
 	watch(&later, "a", "", 0);
 	put_as_other("a", 9);

@@ -204,13 +204,13 @@ static void deliver(struct mvcc_poller *f)
 
 /*
  * Back off if a long poll has returned at once without events. That happens when the poll is
- * executed as an ordered request, so repeating it without a pause would fill the replicated log. The
- * poll that brings the @first witness does not wait either.
+ * executed as an ordered request, so repeating it without a pause would fill the replicated log. A poll
+ * that has only @renewed an old witness returns at once too, but needs no pause.
  */
-static void update_pause(const struct mvcc_poller *f, bool more, bool first)
+static void update_pause(const struct mvcc_poller *f, bool more, bool renewed)
 {
 	struct mvcc_watches *ws = f->task.m->watches;
-	const bool idle = !f->n_events && !more && !first && !(f->flags & MVCC_NO_WAIT) &&
+	const bool idle = !f->n_events && !more && !renewed && !(f->flags & MVCC_NO_WAIT) &&
 			  now_ns() - f->sent_at < f->task.m->client->cluster->cfg.t_base / 4;
 
 	ws->pause = idle ? min(max(2 * ws->pause, PAUSE_MIN), PAUSE_MAX) : 0;
@@ -244,7 +244,7 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	struct mvcc_poller *f = to_poller(t);
 	u64 revision, fingerprint;
 	struct mvcc_pos end;
-	bool more, first;
+	bool more, renewed;
 
 	if (err == PBFT_MVCC_MALFORMED && f->v4 && !f->cursor.len) {
 		ws->v4_from = now_ns() + V4_RETRY;
@@ -267,7 +267,7 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	f->at = end;
 	revision = end.rev - !end.index;
 	t->m->revision = max(t->m->revision, revision);
-	first = fingerprint && !ws->fingerprint;
+	renewed = fingerprint && ws->witness < f->after;
 	if (fingerprint && revision > ws->witness) {
 		ws->witness = revision;
 		ws->fingerprint = fingerprint;
@@ -277,7 +277,7 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 		poll_events(f);
 		return;
 	}
-	update_pause(f, more, first);
+	update_pause(f, more, renewed);
 	deliver(f);
 }
 

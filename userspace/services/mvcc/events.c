@@ -451,8 +451,8 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 		mvcc_patch(m->out, start + 13, fingerprint, 8);
 	}
 	mvcc_count_work(m, MVCC_PAGE_WORK - m->budget);
-	/* A client without a witness would miss a return to a copy, so it gets one at once. */
-	if (fingerprint && !p.fingerprint)
+	/* The client needs a witness of all that it has seen, or it would miss a return to a copy. */
+	if (fingerprint && p.witness < p.from.rev - 1)
 		return ret;
 	if (op->read && !p.found && !p.more && !(p.flags & MVCC_NO_WAIT))
 		wait_for_events(m, &p);
