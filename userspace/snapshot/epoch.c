@@ -9,11 +9,13 @@
 #define RESTORED_EPOCH_MAX	65535
 
 struct pbft_digest pbft_restore_id(const struct pbft_digest *snapshot, u64 cluster, u32 epoch,
-				   const struct pbft_members *m)
+				   const struct pbft_members *m, u64 time)
 {
 	const __le64 target[] = { cpu_to_le64(cluster), cpu_to_le64(epoch) };
+	const __le64 least = cpu_to_le64(time);
 	const struct pbft_iov iov[] = {
 		{ snapshot->b, PBFT_DIGEST_LEN }, { target, sizeof(target) }, { m->bytes, m->len },
+		{ &least, time ? sizeof(least) : 0 },
 	};
 	struct pbft_digest id;
 
@@ -25,10 +27,10 @@ u32 pbft_snap_state_epoch(const struct pbft_snap_info *info)
 {
 	if (info->members.now)
 		return info->members.now->cfg.epoch;
-	/* The id of the restore that began this cluster is a hash of its epoch. */
+	/* The id of the restore that began this cluster is a hash of its epoch. Only init adds a time. */
 	for (u32 epoch = 1; info->origin.restores && epoch <= RESTORED_EPOCH_MAX; epoch++) {
 		const struct pbft_digest id =
-			pbft_restore_id(&info->origin.snapshot, info->cluster, epoch, &info->members);
+			pbft_restore_id(&info->origin.snapshot, info->cluster, epoch, &info->members, 0);
 
 		if (pbft_digest_eq(&id, &info->origin.id))
 			return epoch;

@@ -285,8 +285,8 @@ static bool begins_upgraded(const struct restore *r)
 
 /*
  * Record which snapshot this state was restored from (store/origin.h). The record's id is a hash of
- * everything that the state depends on: the snapshot, the new cluster id and epoch, and the new
- * membership.
+ * everything that the state depends on: the snapshot, the new cluster id and epoch, the new
+ * membership, and the least time.
  */
 static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 		      const struct pbft_members *m)
@@ -296,7 +296,7 @@ static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 		.restores = (info->origin.restores + 1) |
 			    (begins_upgraded(r) && !info->enabled ? PBFT_ORIGIN_EARLY : 0),
 		.snapshot = info->id,
-		.id = pbft_restore_id(&info->id, cfg->cluster, cfg->epoch, m),
+		.id = pbft_restore_id(&info->id, cfg->cluster, cfg->epoch, m, r->o->time),
 	};
 
 	return pbft_store_set_origin(r->st, &origin);

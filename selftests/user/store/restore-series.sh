@@ -46,6 +46,15 @@ check "a bundle from a clock that is ahead is refused" \
 	exits 1 'in the future' pbftctl join ahead/a.bundle --userspace --dir a --restore original
 
 cp app/cluster.conf current.conf
+stop 0 1 2 3
+rm -r m?
+ctl snapshot restore original -c cluster/cluster.conf --db by-hand || bail "$(cat err)"
+for n in 0 1 2; do join_machine $n --restore original; done
+pbftctl join "$(bundle 3)" --userspace --dir m3 --restore original >command.3
+mv by-hand/data.mdb "$(db 3)" && run 3
+check "a replica that was restored by hand, without the bundle's time, is noticed" \
+	logs 3 'restored from the same snapshot with different'
+
 restore original
 check "an application with the old file is told of a restore" \
 	exits 3 'before a restore' pbft-kv -c current.conf -k app/client.key -t 4 get key

@@ -199,7 +199,7 @@ static int write_bundles(const struct init *in)
 	strcpy(b.service, in->service);
 	if (in->from)
 		hex_text(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
-	/* Earlier releases refuse a bundle with a time. They can use neither Retain nor such a snapshot. */
+	/* Earlier releases refuse a bundle with a time. They refuse Retain and cluster version 4 anyway. */
 	if (in->from && (in->retain || in->snapshot.enabled >= PBFT_VERSION_PROPOSED_TIME))
 		b.time = clock_ns(CLOCK_REALTIME);
 	for (u32 i = 0; !rc && i < in->n; i++) {
