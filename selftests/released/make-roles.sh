@@ -26,7 +26,7 @@ signal()
 }
 
 pbftctl init 127.0.0.1:27700 127.0.0.1:27701 127.0.0.1:27702 127.0.0.1:27703 --set Window=16 \
-	--set CheckpointInterval=8 >/dev/null
+	--set CheckpointInterval=8 --set Retain=unset >/dev/null
 for m in 0 1 2 3; do pbftctl join cluster/127.0.0.1_2770$m.bundle --userspace --dir m$m >/dev/null; done
 trap 'signal KILL 0 1 2 3' EXIT
 start --retain 1s
