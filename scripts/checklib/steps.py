@@ -22,8 +22,12 @@ EVERYTHING = ""
 # These tests and scripts are read only by the steps that name them, so that mending one of them
 # does not repeat all others.
 UNITS = r"selftests/(unit/[^/]+|members|mvcc|redis)/test-"
+# No test runs these benchmarks.
+BENCHMARKS = (r"selftests/(etcd|mvcc)/(lib-)?bench.*\.sh$|selftests/bench/"
+              r"(README|fault|keys|rounds|run|snapshot|storage|sustained|targets|wan_link)")
 SPECIAL = (r"selftests/(containers|coverage|model|mutants|soak|tracing)/(?!build\.mk)|"
-           rf"selftests/(user|kselftest)/[^/]+/[^/]+\.sh$|{UNITS}|"
+           rf"selftests/(user|kselftest)/[^/]+/[^/]+\.sh$|{UNITS}|{BENCHMARKS}|"
+           r"selftests/released/.*\.sh$|"
            r"scripts/(blackouts|check-|hibernate|install-test|packaging/(?!\w+\.mk)|upgrade)|"
            r"scripts/(check\.py|checklib/|lint|static)")
 CODE = (rf"(?!{SPECIAL})(Makefile|kmod/|uapi/|userspace/|selftests/|scripts/|"
@@ -248,7 +252,8 @@ STEPS = [
     Step("redis", ALL, "pbft-redis with Redis' own tests",
          each(one("redis", "selftests/redis/upstream.sh")), "userspace", "units redis"),
     Step("archives", ALL, "the scripts that store a cluster of a new format",
-         each(one("archives", "selftests/released/test-makers.sh")), "userspace", "units archives"),
+         each(one("archives", "selftests/released/test-makers.sh")), "userspace", "units archives",
+         CODE + "|selftests/released/"),
     Step("bench-scripts", ALL, "one round of the benchmarks that have no make target",
          each(one("bench-epoch-pause", "ROUNDS=1 selftests/bench/epoch-pause.sh", tap=False),
               one("bench-open-share", "selftests/open/share.sh 1", tap=False),
