@@ -180,6 +180,21 @@ static void keep(void *arg, int err, struct pbft_mvcc_response *res)
  * Submit a group of random requests at once, and check their responses against the model. A group
  * has only writes or only reads, because an unordered read may overtake a write.
  */
+/* Return an upper bound on the encoded size of @rq. */
+static size_t size_of(const struct pbft_mvcc_request *rq)
+{
+	size_t size = 128 + rq->key.len + rq->end.len + rq->value.len;
+
+	for (const struct pbft_mvcc_compare *c = rq->compares; c < rq->compares + rq->n_compares; c++)
+		size += 32 + c->key.len + c->end.len + c->value.len;
+	for (size_t i = 0; i < rq->n_success; i++)
+		size += size_of(&rq->success[i]);
+	for (size_t i = 0; i < rq->n_failure; i++)
+		size += size_of(&rq->failure[i]);
+	return size;
+}
+
+/* The model expects a group in order, but others overtake a request that is uploaded in pieces. */
 static void run_group(void)
 {
 	const u32 count = one_in(2) ? 1 : 1 + random_below(GROUP);
@@ -192,7 +207,8 @@ static void run_group(void)
 	for (u32 i = 0; i < count; i++) {
 		do
 			random_request(&rq[i], 0, count == 1);
-		while (model_writes(&rq[i]) != model_writes(&rq[0]));
+		while (model_writes(&rq[i]) != model_writes(&rq[0]) ||
+		       (count > 1 && size_of(&rq[i]) > PBFT_OP_MAX));
 		if (count == 1 && one_in(8))
 			random_admin_request(&rq[i]);
 		/* A large lease takes a revision even if another deletion has taken all its keys. */
