@@ -8,6 +8,7 @@
 
 enter()
 {
+	: >"log.$1"
 	pbftctl join "$(bundle "$1")" --dir "m$1" --run -- --journal-size 16M \
 		--metrics "127.0.1.$(($1 + 1)):$port" >"log.$1" 2>&1 &
 	echo $! >"pid.$1"
