@@ -9,7 +9,6 @@
 #include "etcd.h"
 #include "lib/util/escape.h"
 
-#define REVISION_MAX	(1ull << 62)	/* leaves room for the jumps of restores */
 #define REVISION_BYTES	17		/* revision(8), '_', index(8); a deletion adds 't' */
 
 /* The fields of the two protocol buffers, by their numbers. */
@@ -113,7 +112,7 @@ static int visit_version(struct etcd *e, const struct bolt_pair *p)
 	struct etcd_key *k;
 	struct message m;
 
-	if (p->key.len - deletion != REVISION_BYTES || !pos.rev || pos.rev > REVISION_MAX ||
+	if (p->key.len - deletion != REVISION_BYTES || !pos.rev || pos.rev > PBFT_ORIGIN_REVISION_MAX ||
 	    pos.index != big_endian(p->key, 9) || !mvcc_before(e->last, pos) || !decode(&m, p->value))
 		return malformed(e, p);
 	e->last = pos;
@@ -123,7 +122,7 @@ static int visit_version(struct etcd *e, const struct bolt_pair *p)
 	if (deletion || !p->value.len)
 		return 0;
 	if (!m.bytes[KEY].len || m.number[MOD_REVISION] != pos.rev ||
-	    m.number[CREATE_REVISION] - 1 >= pos.rev || m.number[VERSION] - 1 >= REVISION_MAX)
+	    m.number[CREATE_REVISION] - 1 >= pos.rev || m.number[VERSION] - 1 >= PBFT_ORIGIN_REVISION_MAX)
 		return malformed(e, p);
 	k = remember(e, m.bytes[KEY]);
 	if (!k)
@@ -165,7 +164,7 @@ static int visit(struct bolt *b, const struct bolt_pair *p)
 		e->compacted = max(e->compacted, big_endian(p->value, 0));
 	e->users_and_roles += is(p->bucket, "authUsers") || is(p->bucket, "authRoles");
 	e->buckets_of_keys += !p->bucket.len && is(p->key, "key");
-	return e->compacted > REVISION_MAX ? malformed(e, p) : 0;
+	return e->compacted > PBFT_ORIGIN_REVISION_MAX ? malformed(e, p) : 0;
 }
 
 static int check_limits(struct etcd *e)

@@ -8,14 +8,15 @@
 /* A cluster without administrators gets a new epoch only by a restore, so few are possible. */
 #define RESTORED_EPOCH_MAX	65535
 
-struct pbft_digest pbft_restore_id(const struct pbft_digest *snapshot, u64 cluster, u32 epoch,
+struct pbft_digest pbft_restore_id(const struct pbft_origin *origin, u64 cluster, u32 epoch,
 				   const struct pbft_members *m, u64 time)
 {
 	const __le64 target[] = { cpu_to_le64(cluster), cpu_to_le64(epoch) };
-	const __le64 least = cpu_to_le64(time);
+	const __le64 start = cpu_to_le64(time), revision = cpu_to_le64(origin->revision);
 	const struct pbft_iov iov[] = {
-		{ snapshot->b, PBFT_DIGEST_LEN }, { target, sizeof(target) }, { m->bytes, m->len },
-		{ &least, time ? sizeof(least) : 0 },
+		{ origin->snapshot.b, PBFT_DIGEST_LEN }, { target, sizeof(target) },
+		{ m->bytes, m->len }, { &start, start || revision ? sizeof(start) : 0 },
+		{ &revision, revision ? sizeof(revision) : 0 },
 	};
 	struct pbft_digest id;
 
@@ -27,10 +28,13 @@ u32 pbft_snap_state_epoch(const struct pbft_snap_info *info)
 {
 	if (info->members.now)
 		return info->members.now->cfg.epoch;
-	/* The id of the restore that began this cluster is a hash of its epoch. Only init adds a time. */
+	/*
+	 * The id of the restore that began this cluster is a hash of its epoch. A cluster without
+	 * administrators was not restored with a bundle, so the hash includes no start time.
+	 */
 	for (u32 epoch = 1; info->origin.restores && epoch <= RESTORED_EPOCH_MAX; epoch++) {
 		const struct pbft_digest id =
-			pbft_restore_id(&info->origin.snapshot, info->cluster, epoch, &info->members, 0);
+			pbft_restore_id(&info->origin, info->cluster, epoch, &info->members, 0);
 
 		if (pbft_digest_eq(&id, &info->origin.id))
 			return epoch;

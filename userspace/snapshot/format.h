@@ -75,8 +75,8 @@ const struct pbft_tree *pbft_snap_sum_done(struct pbft_snap_sum *s, struct pbft_
 struct pbft_snap_trailer pbft_snap_trailer(const struct pbft_snap_header *h,
 					   const struct pbft_digest *root);
 
-/* Return the id of the restore of @snapshot into this cluster and epoch, with @m and the least @time. */
-struct pbft_digest pbft_restore_id(const struct pbft_digest *snapshot, u64 cluster, u32 epoch,
+/* Compute origin->id for a restore into this cluster and epoch, with these members and start time. */
+struct pbft_digest pbft_restore_id(const struct pbft_origin *origin, u64 cluster, u32 epoch,
 				   const struct pbft_members *m, u64 time);
 
 /* ---- read.c ---------------------------------------------------------------------------- */

@@ -147,10 +147,7 @@ static int parse_service(void *arg, u64 t, u32 status, const void *data, u32 len
 
 static int parse_origin(void *arg, u64 t, u32 status, const void *data, u32 len)
 {
-	if (len != PBFT_ORIGIN_BYTES)
-		return -EBADMSG;
-	pbft_origin_decode(&((struct reader *)arg)->info->origin, data);
-	return 0;
+	return pbft_origin_decode(&((struct reader *)arg)->info->origin, data, len) ? 0 : -EBADMSG;
 }
 
 static int note_session(struct reader *r, const struct pbft_page_entry *e)

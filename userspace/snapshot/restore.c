@@ -174,6 +174,10 @@ static int begin(struct pbft_snap_consumer *c, const struct pbft_snap_info *info
 	};
 	int rc;
 
+	if (r->o->revision && strcmp(info->service, "mvcc"))
+		return pbft_snap_fail(r->err, -EINVAL, "--after-revision needs a snapshot of the service mvcc");
+	if (r->o->revision > PBFT_ORIGIN_REVISION_MAX)
+		return pbft_snap_fail(r->err, -EINVAL, "--after-revision is above 2^62");
 	r->service.name = info->service;
 	rc = check_cluster(r, info, info->epoch) ?: open_dir(r) ?:
 	     pbft_store_open(&r->st, &opts, r->err, PBFT_ERR_MAX);
@@ -275,30 +279,31 @@ static int put_members(struct pbft_store *st, const struct pbft_members *m)
 }
 
 /*
- * No earlier release reads a cluster file with Retain. Such a cluster begins with this release's
+ * No earlier release knows Retain or --after-revision. Such a cluster begins with this release's
  * rules, so that even its first write gets a revision that no earlier restore has used.
  */
 static bool begins_upgraded(const struct restore *r)
 {
-	return r->o->cluster->retain && r->st->summed;
+	return (r->o->cluster->retain || r->o->revision) && r->st->summed;
 }
 
 /*
  * Record which snapshot this state was restored from (store/origin.h). The record's id is a hash of
  * everything that the state depends on: the snapshot, the new cluster id and epoch, the new
- * membership, and the least time.
+ * membership, the start time and --after-revision.
  */
 static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 		      const struct pbft_members *m)
 {
 	const struct pbft_config *cfg = &r->o->cluster->cfg;
-	const struct pbft_origin origin = {
+	struct pbft_origin origin = {
 		.restores = (info->origin.restores + 1) |
 			    (begins_upgraded(r) && !info->enabled ? PBFT_ORIGIN_EARLY : 0),
 		.snapshot = info->id,
-		.id = pbft_restore_id(&info->id, cfg->cluster, cfg->epoch, m, r->o->time),
+		.revision = max(info->origin.revision, r->o->revision),
 	};
 
+	origin.id = pbft_restore_id(&origin, cfg->cluster, cfg->epoch, m, r->o->time);
 	return pbft_store_set_origin(r->st, &origin);
 }
 

@@ -72,10 +72,11 @@ struct pbft_restore_opts {
 	const struct pbft_cluster *cluster;
 	const char *id;		/* optional: the id that the snapshot must have, in hexadecimal */
 	/*
-	 * Optional: the new cluster's least time, in ns since 1970, which must be the same on all replicas.
+	 * Optional: the agreed time at the start, in ns since 1970, which must be equal on all replicas.
 	 * The first revision follows from the time, so this keeps a faulty primary from lowering it.
 	 */
 	u64 time;
+	u64 revision;		/* optional: a revision of mvcc that all later ones must exceed */
 	/* Ids of clients to admit although they were revoked or unknown in the snapshot. */
 	const u32 *new_clients;
 	u32 n_new_clients;

@@ -22,16 +22,20 @@ struct pbft_origin {
 	 * restore.
 	 */
 	struct pbft_digest id;
+	/* The operator's --after-revision, which all later revisions exceed. It is stored unless 0. */
+	u64 revision;
 };
 
 /* One of the snapshots was from before cluster version 3. */
 #define PBFT_ORIGIN_EARLY	(1ull << 63)
-#define PBFT_ORIGIN_BYTES	(8 + 2 * PBFT_DIGEST_LEN)
+/* The highest revision that may come from outside. It leaves room for the jumps of restores. */
+#define PBFT_ORIGIN_REVISION_MAX	(1ull << 62)
 
 /* Read or write the record of the last restore. Return 0, or -errno with a message in st->err. */
 int pbft_store_origin(struct pbft_store *st, struct pbft_origin *origin);
 int pbft_store_set_origin(struct pbft_store *st, const struct pbft_origin *origin);
 
-void pbft_origin_decode(struct pbft_origin *origin, const u8 bytes[PBFT_ORIGIN_BYTES]);
+/* Return false if @data is not a valid record. */
+bool pbft_origin_decode(struct pbft_origin *origin, const void *data, u32 len);
 
 #endif /* PBFT_STORE_ORIGIN_H */

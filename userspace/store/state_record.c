@@ -73,28 +73,33 @@ struct origin_rec {
 	__le64 restores;
 	u8 snapshot[PBFT_DIGEST_LEN];
 	u8 id[PBFT_DIGEST_LEN];
+	__le64 revision;	/* optional */
 } __packed;
 
-_Static_assert(sizeof(struct origin_rec) == PBFT_ORIGIN_BYTES, "the state has this layout");
+#define ORIGIN_MIN	offsetof(struct origin_rec, revision)
 
-void pbft_origin_decode(struct pbft_origin *origin, const u8 bytes[PBFT_ORIGIN_BYTES])
+bool pbft_origin_decode(struct pbft_origin *origin, const void *data, u32 len)
 {
-	const struct origin_rec *rec = (const void *)bytes;
+	const struct origin_rec *rec = data;
 
+	if (len != ORIGIN_MIN && len != sizeof(*rec))
+		return false;
 	origin->restores = le64_to_cpu(rec->restores);
 	memcpy(origin->snapshot.b, rec->snapshot, sizeof(rec->snapshot));
 	memcpy(origin->id.b, rec->id, sizeof(rec->id));
+	origin->revision = len > ORIGIN_MIN ? le64_to_cpu(rec->revision) : 0;
+	return origin->revision <= PBFT_ORIGIN_REVISION_MAX;
 }
 
 int pbft_store_origin(struct pbft_store *st, struct pbft_origin *origin)
 {
 	struct pbft_result res;
-	const int err = pbft_state_get(st, PBFT_SESSION_ORIGIN, 0, PBFT_ORIGIN_BYTES,
-				       PBFT_ORIGIN_BYTES, &res);
+	const int err = pbft_state_get(st, PBFT_SESSION_ORIGIN, 0, ORIGIN_MIN,
+				       sizeof(struct origin_rec), &res);
 
 	memset(origin, 0, sizeof(*origin));
-	if (!err)
-		pbft_origin_decode(origin, res.data);
+	if (!err && !pbft_origin_decode(origin, res.data, res.len))
+		pbft_store_session_damaged(st, PBFT_SESSION_ORIGIN);
 	return err == -ENOENT ? 0 : err;
 }
 
@@ -104,5 +109,7 @@ int pbft_store_set_origin(struct pbft_store *st, const struct pbft_origin *origi
 
 	memcpy(rec.snapshot, origin->snapshot.b, sizeof(rec.snapshot));
 	memcpy(rec.id, origin->id.b, sizeof(rec.id));
-	return pbft_state_put(st, PBFT_SESSION_ORIGIN, 0, PBFT_ST_OK, &rec, sizeof(rec));
+	rec.revision = cpu_to_le64(origin->revision);
+	return pbft_state_put(st, PBFT_SESSION_ORIGIN, 0, PBFT_ST_OK, &rec,
+			      origin->revision ? sizeof(rec) : ORIGIN_MIN);
 }

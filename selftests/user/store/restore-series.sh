@@ -45,6 +45,35 @@ LD_PRELOAD=$wrong_clock CLOCK_AHEAD=3600 ctl init a b c d --from original -o ahe
 check "a bundle from a clock that is ahead is refused" \
 	exits 1 'in the future' pbftctl join ahead/a.bundle --userspace --dir a --restore original
 
+# No snapshot of the first cluster shows the revisions of one that was restored at a wrong time.
+export LD_PRELOAD="$wrong_clock" CLOCK_AHEAD=86400
+rises original "while all clocks are ahead"
+unset LD_PRELOAD CLOCK_AHEAD
+rises original "with right clocks and --after-revision" --after-revision "$last"
+last=4000000000000000000
+rises original "after a revision that exceeds any time" --after-revision $last
+save raised
+rises raised "a snapshot of that cluster without the option"
+check "--after-revision needs a snapshot" exits 2 'needs --from' pbftctl init a b c d --after-revision 5
+sed 's/^Time = .*/&\nAfterRevision = 5/' "$(bundle 0)" >edited.bundle
+check "the checksum of a bundle covers it" \
+	exits 1 'checksum differs' pbftctl join edited.bundle --userspace --dir a --restore raised
+
+# by_hand I REVISION: start machine I with a database from pbftctl snapshot restore
+by_hand()
+{
+	pbftctl join "$(bundle "$1")" --userspace --dir "m$1" --restore raised >"command.$1" &&
+		ctl snapshot restore raised -c cluster/cluster.conf --db "hand.$1" --after-revision "$2" &&
+		mv "hand.$1/data.mdb" "$(db "$1")" && run "$1"
+}
+stop 0 1 2 3
+rm -r m?
+last=4100000000000000000
+for n in 0 1 2 3; do by_hand $n $((last + n / 3)) || bail "$(cat err)"; done
+check "a restore by hand takes --after-revision too" [ "$(app revision)" -gt $last ]
+check "a replica with another value is noticed" logs 3 'restored from the same snapshot with different'
+
+restore original
 cp app/cluster.conf current.conf
 stop 0 1 2 3
 rm -r m?

@@ -77,7 +77,7 @@ static void report(struct pbft_origin_check *c, u32 peer, const struct pbft_orig
 		pbft_log(LOG_WARNING, "replica %u was not restored from a snapshot, but this one was (snapshot %08x): the two cannot work together until that replica has the restored state",
 			 peer, short_id(&ours->snapshot));
 	else if (pbft_digest_eq(&m->snapshot, &ours->snapshot))
-		pbft_log(LOG_ERR, "replica %u was restored from the same snapshot with different members or clients: the two replicas cannot work together until both are restored with the same cluster file, and both by join or both by hand",
+		pbft_log(LOG_ERR, "replica %u was restored from the same snapshot with different members, clients or options: the two replicas cannot work together until both are restored with bundles of one init, or by the same command and cluster file",
 			 peer);
 	else
 		pbft_log(LOG_ERR, "replica %u was restored from a different snapshot (%08x) than this replica (%08x): the two cannot work together until both are restored from the same snapshot",

@@ -165,8 +165,9 @@ int mvcc_init(struct mvcc *m, struct pbft_op *op)
  *
  * Lua keeps 14 digits, and units of 10 us since 2025 stay within those until 2056. A restore before
  * cluster version 3 took microseconds since 1970, and its relatives must stay on that scale.
+ * @last is the highest revision that is known to have been used.
  */
-static u64 revision_after_restore(const struct mvcc *m)
+static u64 revision_after_restore(const struct mvcc *m, u64 last)
 {
 	const u64 brief = (max_t(u64, m->op->time, YEAR_2025) - YEAR_2025) / 10000;
 	const u64 micros = m->op->time / 1000;
@@ -174,10 +175,23 @@ static u64 revision_after_restore(const struct mvcc *m)
 	const u64 lead = 1ull << 40;
 
 	if (!m->v4)
-		return max(m->revision + (1ull << 32), m->v3 ? brief : micros);
-	if (m->revision < brief + lead && !(m->restored & PBFT_ORIGIN_EARLY))
+		return max(last + (1ull << 32), m->v3 ? brief : micros);
+	if (last < brief + lead && !(m->restored & PBFT_ORIGIN_EARLY))
 		return brief + lead;
-	return m->revision < micros + lead ? micros + lead : m->revision + brief + lead;
+	return last < micros + lead ? micros + lead : last + brief + lead;
+}
+
+static int choose_next_revision(struct mvcc *m)
+{
+	struct pbft_origin origin;
+	int err = 0;
+
+	m->next.rev = m->revision + 1;
+	if (m->restored != m->meta.restored) {
+		err = pbft_store_origin(m->op->st, &origin);
+		m->next.rev = revision_after_restore(m, max(m->revision, origin.revision));
+	}
+	return err;
 }
 
 /* An open write transaction may change the records without the cache, and so without notice. */
@@ -235,12 +249,9 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 
 	if (err || mvcc_begin_from_stamp(m))
 		return err;
-	err = recall(m) ? 0 : load_revision(m);
+	err = (recall(m) ? 0 : load_revision(m)) ?: choose_next_revision(m);
 	if (err)
 		return err;
-	m->next.rev = m->revision + 1;
-	if (m->restored != m->meta.restored)
-		m->next.rev = revision_after_restore(m);
 	m->allowance = MVCC_SMALL_WORK + PBFT_WORK_PER_BYTE * op->len;
 	mvcc_begin_request(m);
 	if (m->small)

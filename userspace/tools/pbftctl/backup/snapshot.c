@@ -355,6 +355,8 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 		{ .name = "cluster", .letter = 'c', .value = &cluster },
 		{ .name = "db", .value = &o.dir },
 		{ .name = "new-client", .values = &clients },
+		{ .name = "after-revision", .number = &o.revision,
+		  .range = NUMBER(1, PBFT_ORIGIN_REVISION_MAX) },
 	};
 	struct pbft_snap_info info = { 0 };
 	struct pbft_snap_file f;
@@ -409,14 +411,15 @@ static const struct command actions[] = {
 		.run = run_verify,
 	}, {
 		.name = "snapshot restore",
-		.args = "FILE [-c CLUSTERFILE] --db DIR [--new-client CLIENT]...",
+		.args = "FILE [-c CLUSTERFILE] --db DIR [--new-client CLIENT]... [--after-revision N]",
 		.summary = "Create the database of a replica of a new cluster.",
 		.help =
 		"Restore every replica from the same snapshot, with the same options.\n"
 		"  -c, --cluster FILE   the new cluster file; must have a different Id or a\n"
 		"                       later Epoch\n"
 		"  --db DIR             a new or empty directory\n"
-		"  --new-client CLIENT  serve this client although the saved cluster did not\n",
+		"  --new-client CLIENT  serve this client although the saved cluster did not\n"
+		"  --after-revision N   begin above revision N, whatever the clocks say\n",
 		.run = run_restore,
 	},
 };

@@ -40,12 +40,12 @@ static char *unnamed_text(const struct pbft_cluster *c)
 static void checksum(char hex[17], const struct bundle *b, const struct pbft_cluster *c)
 {
 	char *text = unnamed_text(c);
-	const __le64 time = cpu_to_le64(b->time);
+	const __le64 time = cpu_to_le64(b->time), revision = cpu_to_le64(b->revision);
 	const u8 role = b->role;
 	const struct pbft_iov iov[] = {
 		{ &role, 1 }, { b->key, sizeof(b->key) }, { b->service, strlen(b->service) + 1 },
 		{ b->snapshot, strlen(b->snapshot) + 1 }, { text, text ? strlen(text) : 0 },
-		{ &time, b->time ? sizeof(time) : 0 },
+		{ &time, b->time ? sizeof(time) : 0 }, { &revision, revision ? sizeof(revision) : 0 },
 	};
 	struct pbft_digest d;
 
@@ -56,7 +56,7 @@ static void checksum(char hex[17], const struct bundle *b, const struct pbft_clu
 
 int bundle_write(const struct command *cmd, const struct bundle *b, const char *path)
 {
-	char key[PBFT_KEY_TEXT_LEN + 1], sum[17], time[32] = "", err[512], *text;
+	char key[PBFT_KEY_TEXT_LEN + 1], sum[17], start[80] = "", err[512], *text;
 	struct pbft_cluster c;
 	int len, rc;
 
@@ -66,10 +66,12 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 	pbft_cluster_free(&c);
 	pbft_key_to_text(key, b->key);
 	if (b->time)
-		sprintf(time, "Time = %" PRIu64 "\n", b->time);
+		sprintf(start, "Time = %" PRIu64 "\n", b->time);
+	if (b->revision)
+		sprintf(start + strlen(start), "AfterRevision = %" PRIu64 "\n", b->revision);
 	len = asprintf(&text, FIRST_LINE "\nRole = %s\nKey = %s\nService = %s\nSnapshot = %s\n"
 		       "Checksum = %s\n%s\n%s", roles[b->role], key, b->service,
-		       b->snapshot[0] ? b->snapshot : "none", sum, time, b->cluster_text);
+		       b->snapshot[0] ? b->snapshot : "none", sum, start, b->cluster_text);
 	explicit_bzero(key, sizeof(key));
 	if (len < 0)
 		return failed(cmd, "out of memory");
@@ -123,6 +125,8 @@ static bool parse_head(struct bundle *b, char sum[17])
 	     pbft_key_from_text(b->key, key) && !check_service(b->service);
 	explicit_bzero(key, sizeof(key));
 	if (sscanf(b->text + end, "Time = %19" SCNu64 " %n", &b->time, &len) == 1)
+		end += len;
+	if (sscanf(b->text + end, "AfterRevision = %19" SCNu64 " %n", &b->revision, &len) == 1)
 		end += len;
 	b->retain = !strncmp(b->text + end, RETAIN_LINE, strlen(RETAIN_LINE));
 	if (b->retain)

@@ -25,7 +25,7 @@ struct bundle {
 	u8 key[32];
 	char service[SERVICE_MAX];		/* the argument of pbftd --service */
 	char snapshot[2 * PBFT_DIGEST_LEN + 1];	/* id of the snapshot to restore, or empty */
-	u64 time;				/* see struct pbft_restore_opts; 0: none */
+	u64 time, revision;			/* see struct pbft_restore_opts; 0: none */
 	const char *cluster_text;
 	/* The remaining fields are set only by bundle_read(). */
 	bool retain;				/* the replica runs with --retain DEFAULT_RETAIN */

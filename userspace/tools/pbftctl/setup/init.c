@@ -40,6 +40,7 @@ struct init {
 	const struct command *cmd;
 	const char *dir, *service, *from;
 	struct values set;
+	u64 revision;		/* of --after-revision */
 	u32 n;
 	struct {
 		char endpoint[ENDPOINT_MAX];
@@ -192,15 +193,16 @@ static const char *in_dir(const struct init *in, const char *name)
 
 static int write_bundles(const struct init *in)
 {
-	struct bundle b = { .role = BUNDLE_VOTER, .cluster_text = in->text };
+	struct bundle b = { .role = BUNDLE_VOTER, .cluster_text = in->text, .revision = in->revision };
 	char name[NAME_MAX];
 	int rc = 0;
 
 	strcpy(b.service, in->service);
 	if (in->from)
 		hex_text(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
-	/* Earlier releases refuse a bundle with a time. They refuse Retain and cluster version 4 anyway. */
-	if (in->from && (in->retain || in->snapshot.enabled >= PBFT_VERSION_PROPOSED_TIME))
+	/* Earlier releases refuse a bundle with a time. They refuse these three cases anyway. */
+	if (in->from &&
+	    (in->retain || in->revision || in->snapshot.enabled >= PBFT_VERSION_PROPOSED_TIME))
 		b.time = clock_ns(CLOCK_REALTIME);
 	for (u32 i = 0; !rc && i < in->n; i++) {
 		memcpy(b.key, in->machine[i].key.key, sizeof(b.key));
@@ -210,6 +212,7 @@ static int write_bundles(const struct init *in)
 	b.role = BUNDLE_CLIENT;
 	b.snapshot[0] = 0;
 	b.time = 0;
+	b.revision = 0;
 	memcpy(b.key, in->client.key, sizeof(b.key));
 	rc = rc ?: bundle_write(in->cmd, &b, in_dir(in, CLIENTS_BUNDLE));
 	explicit_bzero(b.key, sizeof(b.key));
@@ -292,6 +295,8 @@ static int generate(struct init *in, const char **machines)
 	for (; !rc && machines[in->n]; in->n++)
 		rc = complete_endpoint(in->cmd, in->machine[in->n].endpoint, machines[in->n]);
 	rc = rc ?: in->from ? read_snapshot(in) : 0;
+	if (!rc && in->revision && strcmp(in->snapshot.service, "mvcc"))
+		rc = usage_error(in->cmd, "--after-revision needs --from with a snapshot of the service mvcc");
 	in->service = in->service ?: "mvcc";
 	rc = rc ?: make_cluster(in);
 	if (rc)
@@ -318,6 +323,8 @@ static int run(const struct command *cmd, int argc, char **argv)
 		{ .name = "service", .value = &in.service },
 		{ .name = "set", .values = &in.set },
 		{ .name = "from", .value = &in.from },
+		{ .name = "after-revision", .number = &in.revision,
+		  .range = NUMBER(1, PBFT_ORIGIN_REVISION_MAX) },
 	};
 	const int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), machines, 1, PBFT_N_MAX) ?:
 		       generate(&in, machines);
@@ -330,7 +337,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_init = {
 	.name = "init",
-	.args = "MACHINE... [-o DIR] [--service SERVICE] [--set Key=Value]... [--from SNAPSHOT]",
+	.args = "MACHINE... [-o DIR] [--service SERVICE] [--set Key=Value]... [--from SNAPSHOT] [--after-revision N]",
 	.summary = "Create the bundles that machines use to join a new cluster.",
 	.help =
 	"A MACHINE is a host name or an address, with :PORT unless that is " DEFAULT_PORT ".\n"
@@ -338,6 +345,7 @@ const struct command cmd_init = {
 	"  --service SERVICE  mvcc, the default; kv, redis, or exec:/PATH\n"
 	"  --set Key=Value    add a [Cluster] setting, such as Timeout=500ms; may be repeated\n"
 	"  --from SNAPSHOT    start the cluster with the state and clients of this snapshot,\n"
-	"                     which may be one of etcd\n",
+	"                     which may be one of etcd\n"
+	"  --after-revision N with --from: begin above revision N, whatever the clocks say\n",
 	.run = run,
 };

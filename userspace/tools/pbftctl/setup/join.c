@@ -347,7 +347,7 @@ static int restore(const struct join *j, const char *db)
 	 */
 	const struct pbft_restore_opts o = {
 		.dir = db, .cluster = c, .new_clients = ids, .n_new_clients = c->n_clients,
-		.id = j->b.snapshot, .time = j->b.time,
+		.id = j->b.snapshot, .time = j->b.time, .revision = j->b.revision,
 	};
 	struct pbft_snap_info info = { 0 };
 	struct pbft_snap_file f;
