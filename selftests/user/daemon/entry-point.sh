@@ -24,7 +24,7 @@ reads_secret()
 }
 
 skip_without curl
-init_cluster
+init_cluster --set Heartbeat=3s
 check "--run needs --dir" exits 2 'needs --dir' pbftctl join "$(bundle 0)" --run
 check "and a replica's bundle" exits 2 'of a replica' pbftctl join cluster/clients.bundle --dir app --run
 enter 0
@@ -44,6 +44,8 @@ logs 0 ' at batch ' || bail "the second start fails: $(tail -n 1 log.0)"
 check "a replica that has restarted alone is not ready" answers 0 readyz 503
 for n in 1 2 3; do enter $n; done
 check "it is with the others" are_ready 0 1 2 3
+stop 1 && enter 1 && votes 1
+check "a probe waits for the first batch of an idle cluster" answers 1 readyz 200
 stop 2 3
 check "a replica without a quorum is not ready" within 120 answers 0 readyz 503
 check "but live" answers 0 livez 200

@@ -75,21 +75,36 @@ static void receive(struct pbft_server *s, struct pbft_connection *c)
 		c->ends = true;
 }
 
-static void serve(struct pbft_server *s, struct pbft_connection *c)
+static void handle_requests(struct pbft_server *s, struct pbft_connection *c)
 {
 	size_t done;
 
-	c->active = now_ns();
-	if (c->out.len)
-		flush(s, c);
-	else
-		receive(s, c);
+	c->deferred = false;
 	while (!c->ends && !c->out.len && (done = s->request(s, c))) {
 		c->in_len -= done;
 		memmove(c->in, c->in + done, c->in_len);
 	}
 	if (c->ends && !c->out.len)
 		end(s, c);
+	else if (c->deferred)	/* the end of the input must not close the connection now */
+		watch(s, EPOLL_CTL_MOD, c->fd, 0, c);
+}
+
+static void serve(struct pbft_server *s, struct pbft_connection *c)
+{
+	c->active = now_ns();
+	if (c->out.len)
+		flush(s, c);
+	else
+		receive(s, c);
+	handle_requests(s, c);
+}
+
+void pbft_server_retry(struct pbft_server *s)
+{
+	for (u32 i = 0; i < PBFT_CONNECTIONS; i++)
+		if (s->connection[i].deferred)
+			handle_requests(s, &s->connection[i]);
 }
 
 static void admit(struct pbft_server *s)

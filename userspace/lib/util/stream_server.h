@@ -22,6 +22,7 @@ struct pbft_connection {
 	u64 active;
 	bool listens;		/* the peer has subscribed to events, so evict it last */
 	bool ends;		/* close the connection once all output is sent */
+	bool deferred;		/* request() has no answer yet, and awaits pbft_server_retry() */
 };
 
 struct pbft_server {
@@ -42,6 +43,8 @@ int pbft_server_open(struct pbft_server *s);
 int pbft_server_listen(struct pbft_server *s, const struct sockaddr_storage *at);
 void pbft_server_close(struct pbft_server *s);
 void pbft_server_poll(struct pbft_server *s);
+/* Offer the deferred requests to @request again. */
+void pbft_server_retry(struct pbft_server *s);
 /* Queue @data for @c. The connection is closed if its peer leaves too much output unread. */
 void pbft_server_send(struct pbft_server *s, struct pbft_connection *c, const void *data,
 		      size_t len);

@@ -10,12 +10,13 @@
 #include "pbftd/loop/task.h"
 
 #define REQUEST_MAX	16384
+#define RETRY		(50 * NSEC_PER_MSEC)	/* the period at which a deferred probe is checked */
 #define TEXT		"text/plain; version=0.0.4; charset=utf-8"
 #define OPEN_METRICS	"application/openmetrics-text"
 
 struct pbft_metrics {
 	struct pbft_server server;
-	struct daemon *d;
+	struct pbft_task *task;
 };
 
 static void answer(struct pbft_server *s, struct pbft_connection *c, const char *status,
@@ -33,10 +34,11 @@ static void answer(struct pbft_server *s, struct pbft_connection *c, const char 
 
 static void page(struct pbft_metrics *m, struct pbft_connection *c, bool open_metrics)
 {
+	struct pbft_backend *b = m->task->d->backend;
 	char *text = NULL;
 	size_t len;
 	FILE *f = open_memstream(&text, &len);
-	bool good = f && m->d->backend && pbft_metrics_print(f, m->d->backend, open_metrics);
+	bool good = f && b && pbft_metrics_print(f, b, open_metrics);
 
 	if (f && !fclose(f) && good)
 		answer(&m->server, c, "200 OK",
@@ -48,9 +50,10 @@ static void page(struct pbft_metrics *m, struct pbft_connection *c, bool open_me
 
 /*
  * Say why no other replica may be restarted yet, or return NULL. A replica that has just started
- * cannot know that it is behind, so it must also have committed a batch since then.
+ * cannot know that it is behind, so it must also have committed a batch since then. Set
+ * *@undecided if it lacks only that batch, and the primary's heartbeat is not overdue.
  */
-static const char *why_unready(struct pbft_backend *b)
+static const char *why_unready(struct pbft_backend *b, bool *undecided)
 {
 	struct pbft_health_query s;
 	struct pbft_nl_instance *in = b && b->ops->query_health(b, &s, true) ? b->ops->instance(b) : NULL;
@@ -64,16 +67,22 @@ static const char *why_unready(struct pbft_backend *b)
 		why = "The replica does not vote yet.\n";
 	else if (in->st.flags & PBFT_F_PENDING)
 		why = "A view change is pending.\n";
-	else if (!pbft_health_progressing(&s, s.self) ||
-		 REPORTED(&s, s.self, since_commit) >= REPORTED(&s, s.self, since))
+	else if (!pbft_health_progressing(&s, s.self))
 		why = "The replica has not committed a batch recently.\n";
+	else
+		*undecided = REPORTED(&s, s.self, since_commit) >= REPORTED(&s, s.self, since);
 	pbft_nl_instance_free(in);
 	return why;
 }
 
-static void probe(struct pbft_server *s, struct pbft_connection *c, const char *failure)
+static void probe_readiness(struct pbft_metrics *m, struct pbft_connection *c)
 {
-	answer(s, c, failure ? "503 Service Unavailable" : "200 OK", TEXT, failure ?: "ok\n");
+	const char *why = why_unready(m->task->d->backend, &c->deferred);
+
+	if (c->deferred)
+		m->task->due = min(m->task->due, now_ns() + RETRY);
+	else
+		answer(&m->server, c, why ? "503 Service Unavailable" : "200 OK", TEXT, why ?: "ok\n");
 }
 
 static size_t request(struct pbft_server *s, struct pbft_connection *c)
@@ -90,15 +99,16 @@ static size_t request(struct pbft_server *s, struct pbft_connection *c)
 	else if (strcmp(method, "GET") && strcmp(method, "HEAD"))
 		answer(s, c, "405 Method Not Allowed", TEXT, "Metrics can only be read.\n");
 	else if (!strcmp(path, "/livez"))
-		probe(s, c, NULL);
+		answer(s, c, "200 OK", TEXT, "ok\n");
 	else if (!strcmp(path, "/readyz"))
-		probe(s, c, why_unready(m->d->backend));
+		probe_readiness(m, c);
 	else if (strcmp(path, "/metrics"))
 		answer(s, c, "404 Not Found", TEXT, "See /metrics, /livez and /readyz.\n");
 	else
 		page(m, c, strcasestr(text, OPEN_METRICS));
-	c->ends = true;
-	return c->in_len;
+	*end = '\n';
+	c->ends = !c->deferred;
+	return c->deferred ? 0 : c->in_len;
 }
 
 static int begin(struct pbft_task *t)
@@ -110,7 +120,7 @@ static int begin(struct pbft_task *t)
 
 	if (!at->ss_family)
 		return PBFT_TASK_UNUSED;
-	m->d = t->d;
+	m->task = t;
 	m->server.request = request;
 	m->server.request_max = REQUEST_MAX;
 	rc = pbft_server_listen(&m->server, at);
@@ -128,11 +138,19 @@ static bool serve(struct pbft_task *t)
 	return false;
 }
 
+static int retry(struct pbft_task *t, u64 now)
+{
+	t->due = U64_MAX;
+	pbft_server_retry(&((struct pbft_metrics *)t->state)->server);
+	return 0;
+}
+
 static void close_server(struct pbft_task *t)
 {
 	pbft_server_close(&((struct pbft_metrics *)t->state)->server);
 }
 
 const struct pbft_task_ops pbft_metrics_task = {
-	.size = sizeof(struct pbft_metrics), .begin = begin, .serve = serve, .end = close_server,
+	.size = sizeof(struct pbft_metrics), .begin = begin, .run = retry, .serve = serve,
+	.end = close_server,
 };
