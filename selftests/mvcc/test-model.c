@@ -176,10 +176,6 @@ static void keep(void *arg, int err, struct pbft_mvcc_response *res)
 	*(struct outcome *)arg = (struct outcome){ true, err, res };
 }
 
-/*
- * Submit a group of random requests at once, and check their responses against the model. A group
- * has only writes or only reads, because an unordered read may overtake a write.
- */
 /* Return an upper bound on the encoded size of @rq. */
 static size_t size_of(const struct pbft_mvcc_request *rq)
 {
@@ -194,7 +190,11 @@ static size_t size_of(const struct pbft_mvcc_request *rq)
 	return size;
 }
 
-/* The model expects a group in order, but others overtake a request that is uploaded in pieces. */
+/*
+ * Submit a group of random requests at once, and check their responses against the model. A group
+ * has only writes or only reads, because an unordered read may overtake a write.
+ * The model expects a group in order, but others overtake a request that is uploaded in pieces.
+ */
 static void run_group(void)
 {
 	const u32 count = one_in(2) ? 1 : 1 + random_below(GROUP);

@@ -451,7 +451,7 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 		mvcc_patch(m->out, start + 13, fingerprint, 8);
 	}
 	mvcc_count_work(m, MVCC_PAGE_WORK - m->budget);
-	/* The client needs a witness of all that it has seen, or it would miss a return to a copy. */
+	/* Renew an old witness at once. By it the client notices if all replicas lose what it has seen. */
 	if (fingerprint && p.witness < p.from.rev - 1)
 		return ret;
 	if (op->read && !p.found && !p.more && !(p.flags & MVCC_NO_WAIT))
