@@ -174,8 +174,9 @@ static int begin(struct pbft_snap_consumer *c, const struct pbft_snap_info *info
 	};
 	int rc;
 
-	if (r->o->revision && strcmp(info->service, "mvcc"))
-		return pbft_snap_fail(r->err, -EINVAL, "--after-revision needs a snapshot of the service mvcc");
+	if (r->o->revision && (!opts.summed || strcmp(info->service, "mvcc")))
+		return pbft_snap_fail(r->err, -EINVAL,
+				      "--after-revision needs a snapshot of the service mvcc, and StateFormat = 2");
 	if (r->o->revision > PBFT_ORIGIN_REVISION_MAX)
 		return pbft_snap_fail(r->err, -EINVAL, "--after-revision is above 2^62");
 	r->service.name = info->service;

@@ -50,11 +50,17 @@ export LD_PRELOAD="$wrong_clock" CLOCK_AHEAD=86400
 rises original "while all clocks are ahead"
 unset LD_PRELOAD CLOCK_AHEAD
 rises original "with right clocks and --after-revision" --after-revision "$last"
+check "they still have at most 14 digits" [ ${#last} -le 14 ]
 last=4000000000000000000
 rises original "after a revision that exceeds any time" --after-revision $last
 save raised
 rises raised "a snapshot of that cluster without the option"
+save descendant
+rises descendant "a snapshot of the next one"
+rises raised "its ancestor again"
 check "--after-revision needs a snapshot" exits 2 'needs --from' pbftctl init a b c d --after-revision 5
+check "and state format 2" \
+	exits 2 'StateFormat = 2' pbftctl init a b c d --from original --after-revision 5 --set StateFormat=1
 sed 's/^Time = .*/&\nAfterRevision = 5/' "$(bundle 0)" >edited.bundle
 check "the checksum of a bundle covers it" \
 	exits 1 'checksum differs' pbftctl join edited.bundle --userspace --dir a --restore raised

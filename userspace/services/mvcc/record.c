@@ -165,7 +165,7 @@ int mvcc_init(struct mvcc *m, struct pbft_op *op)
  *
  * Lua keeps 14 digits, and units of 10 us since 2025 stay within those until 2056. A restore before
  * cluster version 3 took microseconds since 1970, and its relatives must stay on that scale.
- * @last is the highest revision that is known to have been used.
+ * @last is the revision of the snapshot.
  */
 static u64 revision_after_restore(const struct mvcc *m, u64 last)
 {
@@ -181,6 +181,10 @@ static u64 revision_after_restore(const struct mvcc *m, u64 last)
 	return last < micros + lead ? micros + lead : last + brief + lead;
 }
 
+/*
+ * Revisions count from the operator's --after-revision. Later snapshots inherit that base, so the
+ * time orders their restores too.
+ */
 static int choose_next_revision(struct mvcc *m)
 {
 	struct pbft_origin origin;
@@ -189,7 +193,8 @@ static int choose_next_revision(struct mvcc *m)
 	m->next.rev = m->revision + 1;
 	if (m->restored != m->meta.restored) {
 		err = pbft_store_origin(m->op->st, &origin);
-		m->next.rev = revision_after_restore(m, max(m->revision, origin.revision));
+		m->next.rev = origin.revision +
+			      revision_after_restore(m, m->revision - min(m->revision, origin.revision));
 	}
 	return err;
 }

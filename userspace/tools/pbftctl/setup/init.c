@@ -177,6 +177,8 @@ static int make_cluster(struct init *in)
 		in->text = pbft_cluster_text(&c);
 		in->retain = c.retain;
 		rc = in->text ? 0 : failed(in->cmd, "out of memory");
+		if (!rc && in->revision && (c.state_format != 2 || strcmp(in->snapshot.service, "mvcc")))
+			rc = usage_error(in->cmd, "--after-revision needs --from with a snapshot of the service mvcc, and StateFormat = 2");
 		pbft_cluster_free(&c);
 	}
 	free(text);
@@ -274,6 +276,8 @@ static void report(const struct init *in)
 	if (in->from && in->retain && !in->snapshot.etcd.revision)
 		printf("It has Retain = %s, also for the history in the snapshot: --set changes that.\n",
 		       pbft_value_text(name, PBFT_VALUE_RETENTION, in->retain));
+	if (in->revision)
+		printf("Each later restore of a snapshot from before now needs --after-revision too.\n");
 	if (in->snapshot.members.now && in->retain && !in->snapshot.members.now->retain)
 		printf("Clients of earlier releases cannot read that setting: upgrade them first.\n");
 	if (in->snapshot.members.now)
@@ -295,8 +299,6 @@ static int generate(struct init *in, const char **machines)
 	for (; !rc && machines[in->n]; in->n++)
 		rc = complete_endpoint(in->cmd, in->machine[in->n].endpoint, machines[in->n]);
 	rc = rc ?: in->from ? read_snapshot(in) : 0;
-	if (!rc && in->revision && strcmp(in->snapshot.service, "mvcc"))
-		rc = usage_error(in->cmd, "--after-revision needs --from with a snapshot of the service mvcc");
 	in->service = in->service ?: "mvcc";
 	rc = rc ?: make_cluster(in);
 	if (rc)
