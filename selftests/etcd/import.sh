@@ -28,6 +28,15 @@ id_of() { pbftctl snapshot verify "$1" 2>err | grep '^snapshot '; }
 refused() { exits 1 "$2" pbftctl init "$(machine 0)" -o refused --from "$1" && [ ! -e refused ]; }
 # damage FILE OFFSET: write a copy with one wrong byte to the file "damaged"
 damage() { cp "$1" damaged && printf '\252' | dd of=damaged bs=1 seek="$2" conv=notrunc 2>/dev/null; }
+# shorten FILE COUNT: write a copy without a checksum to "damaged", in which the page of the key
+# many500 has COUNT records
+shorten()
+{
+	head -c -32 "$1" >damaged
+	grep -abo many500 "$1" | while IFS=: read -r offset _; do
+		printf '%b' "\\0$2" | dd of=damaged bs=1 seek=$((offset / 4096 * 4096 + 10)) conv=notrunc 2>/dev/null
+	done
+}
 
 skip_without "${ETCD:-etcd}" etcdctl
 start_etcd --max-request-bytes 3000000 --max-txn-ops 1024
@@ -58,14 +67,22 @@ for offset in 40 4140 20000 $(($(wc -c <etcd.db) - 1)); do
 	damage etcd.db "$offset"
 	cmp -s damaged etcd.db || check "damage at byte $offset is refused" refused damaged 'is damaged'
 done
-for size in 100 8192 -4096 -1; do
+for size in 30 100 8192 -4096 -1; do
 	head -c $size etcd.db >damaged
 	check "a file that is cut at byte $size is refused" refused damaged truncated
 done
+shorten etcd.db 0
+check "without a checksum, a page that has lost all records is refused" refused damaged 'is malformed'
+shorten long-key.db 1
+check "so is a gap in the history" refused damaged 'revision 2 is missing'
+head -c -32 etcd.db | LC_ALL=C sed s/lease/leasd/g >damaged
+check "and a file without the bucket of the leases" refused damaged 'bucket "lease"'
 check "a pipe is refused" exits 1 'save it in a file' sh -c 'cat etcd.db | pbftctl snapshot verify -'
 check "the database of a running member is refused" refused etcd.data/member/snap/db 'in use'
 
 init_cluster --from etcd.db
+check "no cluster confirms such a snapshot" \
+	exits 1 'snapshot of etcd' pbftctl snapshot verify etcd.db -c app/cluster.conf -k app/client.key
 for n in 0 1 2 3; do join_machine $n --restore etcd.db || bail "machine $n cannot join"; done
 ctl snapshot verify etcd.db
 check "verify warns of users and roles" grep -q 'users and roles are not imported' err

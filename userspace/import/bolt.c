@@ -113,6 +113,9 @@ static int walk_page(struct bolt *b, u64 page, const struct pbft_slice *bucket, 
 	if (le64_to_cpu(header.page) != page || pages > min(b->unread, b->pages - page) ||
 	    pages * b->page_size > NODE_MAX)
 		return damaged(b, offset);
+	/* bbolt frees a page that becomes empty. */
+	if (bucket && !header.count && !b->has_checksum)
+		return damaged(b, offset);
 	b->unread -= pages;
 	node = malloc(pages * b->page_size);
 	rc = !node ? bolt_no_memory(b) : bolt_read(b, node, pages * b->page_size, offset) ?:

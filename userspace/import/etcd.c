@@ -115,6 +115,8 @@ static int visit_version(struct etcd *e, const struct bolt_pair *p)
 	if (p->key.len - deletion != REVISION_BYTES || !pos.rev || pos.rev > PBFT_ORIGIN_REVISION_MAX ||
 	    pos.index != big_endian(p->key, 9) || !mvcc_before(e->last, pos) || !decode(&m, p->value))
 		return malformed(e, p);
+	if (pos.index ? pos.rev != e->last.rev || pos.index != e->last.index + 1 : pos.rev != e->last.rev + 1)
+		e->incomplete = pos.rev - !pos.index;
 	e->last = pos;
 	if (deletion)
 		forget(e, m.bytes[KEY]);
@@ -164,7 +166,20 @@ static int visit(struct bolt *b, const struct bolt_pair *p)
 		e->compacted = max(e->compacted, big_endian(p->value, 0));
 	e->users_and_roles += is(p->bucket, "authUsers") || is(p->bucket, "authRoles");
 	e->buckets_of_keys += !p->bucket.len && is(p->key, "key");
+	e->buckets_of_leases += !p->bucket.len && is(p->key, "lease");
 	return e->compacted > PBFT_ORIGIN_REVISION_MAX ? malformed(e, p) : 0;
+}
+
+/* Only a compaction removes records, and the first write has revision 2. */
+static int check_complete(struct etcd *e)
+{
+	if (!e->buckets_of_keys || !e->buckets_of_leases)
+		return bolt_refuse(&e->bolt, "lacks the bucket \"%s\", so it is damaged or another program's file of bbolt",
+				   e->buckets_of_keys ? "lease" : "key");
+	if (!e->bolt.has_checksum && e->incomplete > (e->compacted ?: 1))
+		return bolt_refuse(&e->bolt, "is damaged: a record of revision %llu is missing",
+				   (unsigned long long)e->incomplete);
+	return 0;
 }
 
 static int check_limits(struct etcd *e)
@@ -172,8 +187,6 @@ static int check_limits(struct etcd *e)
 	char name[PBFT_SHOWN];
 	struct etcd_key *k;
 
-	if (!e->buckets_of_keys)
-		return bolt_refuse(&e->bolt, "lacks the bucket \"key\", so this is another program's file of bbolt");
 	list_for_each_entry(k, &e->keys, node) {
 		if (k->key.len <= PBFT_MVCC_LONG_KEY_MAX && k->v.vlen <= PBFT_MVCC_VALUE_MAX)
 			continue;
@@ -192,7 +205,7 @@ int pbft_etcd_import(const struct pbft_snap_file *f, struct pbft_snap_consumer *
 	int rc;
 
 	INIT_LIST_HEAD(&e.keys);
-	rc = bolt_walk(&e.bolt) ?: check_limits(&e);
+	rc = bolt_walk(&e.bolt) ?: check_complete(&e) ?: check_limits(&e);
 	fstat(f->fd, &sb);
 	*info = (struct pbft_snap_info){
 		.service = "mvcc", .summed = true, .enabled = PBFT_VERSION_MVCC_SCALE,

@@ -34,7 +34,8 @@ struct etcd {
 	struct list_head keys;	/* the same, in the order of their positions */
 	struct buf leases;	/* in the order of their ids */
 	struct mvcc_pos last;	/* of the last version that has been read */
-	u64 compacted, n_keys, buckets_of_keys, users_and_roles;
+	u64 compacted, n_keys, buckets_of_keys, buckets_of_leases, users_and_roles;
+	u64 incomplete;		/* the last revision of which a record is missing */
 };
 
 /* Pass the records of @e to @c, and complete @info (records.c). */

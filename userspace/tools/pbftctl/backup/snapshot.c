@@ -20,7 +20,7 @@
 int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_file *f)
 {
 	const bool input = !strcmp(path, "-");
-	u8 start[32];
+	u8 start[32] = { 0 };
 
 	*f = (struct pbft_snap_file){
 		.fd = input ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC),
@@ -28,7 +28,7 @@ int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_
 	};
 	if (f->fd < 0)
 		return failed(cmd, "%s: %s", f->name, strerror(errno));
-	if (pread(f->fd, start, sizeof(start), 0) == sizeof(start) && pbft_snap_is_etcd(start, sizeof(start)))
+	if (pread(f->fd, start, sizeof(start), 0) > 0 && pbft_snap_is_etcd(start, sizeof(start)))
 		f->import = pbft_etcd_import;
 	return 0;
 }
@@ -36,7 +36,7 @@ int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_
 void describe_import(FILE *f, const struct pbft_snap_info *info)
 {
 	if (info->etcd.revision && !info->etcd.has_checksum)
-		print_warning("the file lacks the checksum that etcdctl snapshot save appends, so a damaged value would go unnoticed");
+		print_warning("the file lacks the checksum that etcdctl snapshot save appends, so damaged or lost keys may go unnoticed");
 	if (info->etcd.users_and_roles)
 		print_warning("etcd's users and roles are not imported: every client of a gateway has the role of that gateway's key");
 	if (info->etcd.revision && !wants_json)
@@ -317,6 +317,8 @@ static int run_verify(const struct command *cmd, int argc, char **argv)
 		rc = pbft_snap_verify(&f, &info, err) ? failed(cmd, "%s", err) : 0;
 		close(f.fd);
 	}
+	if (!rc && (cluster || key) && f.import)
+		rc = failed(cmd, "no cluster can confirm a snapshot of etcd: leave out -c and -k");
 	if (!rc && (cluster || key))
 		rc = attest(cmd, &c, key, &info, deadline - began) ?:
 		     check_epoch(cmd, &c, &info, &confirmed);
