@@ -29,6 +29,12 @@ rises restored "that one again"
 rises original "the oldest one"
 check "revisions have at most 14 digits, as Lua needs" [ ${#last} -le 14 ]
 
+head -c 200 original >truncated
+for file in truncated restored; do
+	exits 1 snapshot pbftctl join "$(bundle 0)" --userspace --dir refused --restore $file && rmdir refused
+	ok $? "a join that refuses the snapshot \"$file\" leaves no file"
+done
+
 stop 3 && rm -r m3 && join_machine 3 --restore original && votes 3
 ok $? "a machine that has lost its disk joins again with the snapshot" err
 

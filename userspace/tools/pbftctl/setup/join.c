@@ -514,12 +514,25 @@ static int become_replica(const struct join *j, char *options)
 	return os_failed(j, program, errno);
 }
 
+/* Undo a first join whose restore has failed, because the next attempt may be for another cluster. */
+static void remove_files(const struct join *j)
+{
+	if (rmdir(in_state(j, "db").s))
+		return;
+	rmdir(j->state);
+	unlink(j->key);
+	unlink(j->conf);
+}
+
 static int join_replica(struct join *j)
 {
 	char options[SERVICE_MAX + 128], command[5 * PATH_MAX] = "";
+	const bool first = !exists(j->conf);
 	int rc = check_machine(j) ?: install_files(j) ?: (j->renews_key ? update_files(j) : 0) ?:
 		 install_state(j);
 
+	if (rc && first && j->restore)
+		remove_files(j);
 	snprintf(options, sizeof(options), "--service %s%s%s%.80s", j->b.service,
 		 j->b.retain ? " --retain " DEFAULT_RETAIN : "",
 		 j->listen[0] ? " --listen " : "", j->listen);
