@@ -4,6 +4,7 @@
  * bytes. A file must be refused before its first record, or yield the same snapshot twice.
  */
 #include <errno.h>
+#include <openssl/sha.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -34,9 +35,19 @@ static int make_file(const u8 *data, size_t size)
 	return fd;
 }
 
-int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
+static void append_checksum(int fd)
 {
-	const struct pbft_snap_file f = { make_file(data, size), "db", .import = pbft_etcd_import };
+	const off_t size = lseek(fd, 0, SEEK_END);
+	void *file = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, 0);
+	u8 sum[SHA256_DIGEST_LENGTH];
+
+	fuzz_check(file != MAP_FAILED && write(fd, SHA256(file, size, sum), sizeof(sum)) > 0, "append: %m");
+	munmap(file, size);
+}
+
+static void import(int fd)
+{
+	const struct pbft_snap_file f = { fd, "db", .import = pbft_etcd_import };
 	struct pbft_snap_info first, second;
 	char err[PBFT_ERR_MAX] = "";
 	int rc;
@@ -48,6 +59,15 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	else
 		fuzz_check(records >= 3 + 2 * first.etcd.keys && !pbft_snap_verify(&f, &second, err) &&
 			   pbft_digest_eq(&first.id, &second.id), "the snapshots differ: %s", err);
-	close(f.fd);
+}
+
+int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
+{
+	const int fd = make_file(data, size);
+
+	import(fd);
+	append_checksum(fd);
+	import(fd);
+	close(fd);
 	return 0;
 }
