@@ -29,7 +29,9 @@ class Served(NamedTuple):
 class Cluster(Joined):
     def __init__(self, stack: ExitStack, service: str = "mvcc",
                  daemons: Sequence[Path] = (BIN,) * 4) -> None:
-        super().__init__(stack, MEMORY, ["--service", service])
+        # An earlier release cannot read a cluster file with Retain.
+        retain = "" if set(daemons) == {BIN} else "unset"
+        super().__init__(stack, MEMORY, ["--service", service], retain=retain)
         self.service = service
         self.daemon = lambda i: daemons[i] / "pbftd"
         self.injectors = [injector.create(self.dir / f"inject-{i}") for i in range(4)]
