@@ -70,10 +70,16 @@ put "$large"
 check_is "a large request is lost on a path with a small MTU" $? 1
 check "small ones pass again" within 120 put
 # This request is small, and its result is large.
-ask http://a/v3/kv/txn -d '{"success":[{"request_put":{"key":"Yg=="}},{"request_range":{"key":"Yw=="}}]}' >out
-served=0
-while [ $served -lt 100 ] && within 120 put; do served=$((served + 1)); done
-check_is "a large result that is lost does not block the client" $served 100
+txn() { ask http://a/v3/kv/txn -d '{"success":[{"request_put":{"key":"Yg=="}},{"request_range":{"key":"Yw=="}}]}' >out; }
+keeps_serving() { for _ in $(seq 100); do within 120 put || return; done; }
+txn
+check "a large result that is lost does not block the client" keeps_serving
+# All replicas answer a retransmission with the whole result, so not even its digest arrives.
+nft "add table inet outage; add chain inet outage in { type filter hook prerouting priority -500; }
+	add rule inet outage in udp sport != $port drop" || bail "nft fails"
+txn
+nft delete table inet outage
+check "nor does that of a retransmitted request" keeps_serving
 check "Mtu can be lowered over that path" agree set Mtu=1200
 check "large ones pass then" within 120 put "$large"
 done_testing
