@@ -243,6 +243,8 @@ static void send_reply(struct fake *fk, u32 replica,
 		m->flags = PBFT_REPLY_DIGEST_ONLY;
 		len = 0;
 	}
+	if (r->way & FAKE_SMALL_MTU && len > PBFT_REPLY_INLINE)
+		return;
 	if (r->way & FAKE_BAD_BODY)
 		m->result_digest.b[5] ^= 1;
 	if (r->way & FAKE_TENTATIVE)

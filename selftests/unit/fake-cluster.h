@@ -33,6 +33,7 @@ enum fake_way {
 	FAKE_ONCE = 1 << 13,		/* silent after one reply */
 	FAKE_REPEATS = 1 << 14,		/* repeats its last datagram in every fake_serve() */
 	FAKE_DROPPED = 1 << 15,		/* has dropped the result from its state */
+	FAKE_SMALL_MTU = 1 << 16,	/* the path loses its replies that have a large result */
 };
 
 struct fake_replica {

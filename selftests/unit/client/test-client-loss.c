@@ -19,13 +19,14 @@
 static struct fake fk;
 static struct pbft_client *client;
 static u8 operation[PBFT_OP_MAX + 1];
-static u32 operation_len, outstanding, wrong;
+static u32 operation_len, outstanding, wrong, given_up;
 
 static void op_done(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	static u8 want[PBFT_OP_MAX + 64];
 
 	outstanding--;
+	given_up += err == -ENODATA;
 	wrong += err || status || len != fake_result(&fk, operation, operation_len, want) ||
 		 memcmp(result, want, len);
 }
@@ -81,6 +82,7 @@ static u64 retransmits(void)
 static void start(void)
 {
 	wrong = 0;
+	given_up = 0;
 	fake_init(&fk, false, PBFT_MAC_DEFAULT);
 	fk.cluster.cfg.t_base = T_BASE;
 	fk.cluster.cfg.t_max = 60 * T_BASE;
@@ -248,6 +250,66 @@ static void test_late_digests(void)
 	finish();
 }
 
+static void set_way(unsigned int way)
+{
+	for (u32 i = 0; i < FAKE_N; i++)
+		fk.r[i].way = way;
+}
+
+/* Submit operations with large results during a long outage, after which the replicas have @way. */
+static void submit_in_outage(u32 count, unsigned int way)
+{
+	fk.result_len = 200;
+	set_way(FAKE_SILENT);
+	submit(count, 1);
+	completes_within(60 * T_BASE);
+	set_way(way);
+}
+
+static void fetch_again(void *ticket, int err, u8 status, const void *result, u32 len)
+{
+	set_way(0);
+	if (err == -ENODATA && !pbft_client_result(client, *(u64 *)ticket, 0, op_done, NULL))
+		outstanding++;
+}
+
+/* Each reply to a retransmission has the whole result, so a path with a small MTU loses all. */
+static void test_lost_results(void)
+{
+	u64 ticket;
+
+	start();
+	submit_in_outage(PBFT_CLIENT_WINDOW, FAKE_SMALL_MTU);
+	completes_within(60 * T_BASE);
+	ok(given_up && fk.executed == 1 + PBFT_CLIENT_WINDOW &&
+	   !pbft_client_submit(client, operation, 1, 0, op_done, NULL),
+	   "a client goes on although the results of its whole window are lost");
+	finish();
+
+	start();
+	submit_in_outage(PBFT_CLIENT_WINDOW - 1, FAKE_SMALL_MTU);
+	completes_within(60 * T_BASE);
+	set_way(0);
+	ok(completes_within(60 * T_BASE), "it gives up no result while the window has room");
+	finish();
+
+	start();
+	submit_in_outage(PBFT_CLIENT_WINDOW, FAKE_DIGEST_ONLY);
+	completes_within(10 * T_BASE);
+	set_way(0);
+	ok(completes_within(60 * T_BASE), "an outage does not count as time in which results were lost");
+	finish();
+
+	start();
+	if (pbft_client_append(client, operation, 1, 0, fetch_again, &ticket, &ticket))
+		abort();
+	submit_in_outage(PBFT_CLIENT_WINDOW - 1, FAKE_DIGEST_ONLY);
+	completes_within(120 * T_BASE);
+	ok(!fk.r[0].way && !outstanding && wrong == given_up,
+	   "a callback can ask again for a result that was given up");
+	finish();
+}
+
 int main(void)
 {
 	fake_now = 1000 * SEC;
@@ -257,5 +319,6 @@ int main(void)
 	test_lost_fragments();
 	test_partial_answers();
 	test_late_digests();
+	test_lost_results();
 	return done_testing();
 }

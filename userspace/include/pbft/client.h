@@ -158,7 +158,7 @@ typedef void (*pbft_done_fn)(void *arg, int err, uint8_t status,
  *	enough replicas agree on. After -ETIMEDOUT, or -ESTALE (another session of this client has
  *	been opened), the operation may have executed or may still execute. -ECANCELED means that
  *	the client was closed. After -ENODATA the operation has executed, but the replicas have
- *	dropped its result before the client received it.
+ *	dropped its result before the client received it, or the path loses datagrams of that size.
  * @arg: passed to @done
  *
  * The cluster executes a client's operations strictly in order. So an operation that has timed out
