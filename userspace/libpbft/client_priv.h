@@ -189,7 +189,7 @@ struct pbft_client {
 	u8 reply_flags[PBFT_N_MAX];	/* of each replica's last REPLY */
 	u64 expected;		/* the latency that these flags announce; 0: none */
 	u64 round_trip;		/* of our last HELLO to a quorum */
-	bool overdue;		/* the last request was overdue */
+	bool overdue;		/* the last request was overdue, or a read has timed out */
 
 	/* Round-trip time estimation and congestion control. */
 	u64 srtt, rttvar;

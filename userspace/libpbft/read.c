@@ -297,10 +297,18 @@ static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 
 	s->state = SLOT_ORDER;
 	pbft_client_expire_votes(c, s, now);
-	if (best_agreement(c, s, &v, &silent, &refused) >= c->voters.quorum)
+	if (best_agreement(c, s, &v, &silent, &refused) >= c->voters.quorum) {
 		c->peers[s->replier].avoid_until = now + AVOID_NS;
-	else if (!s->waits)
+	} else if (!s->waits) {
+		/*
+		 * A silent replica may be the primary, or may have lost our address in a restart.
+		 * The ordered request would then wait for a second timeout.
+		 */
+		c->overdue = true;
+		if (now >= c->order_until)
+			pbft_client_hello(c, all_replicas(c));
 		c->order_until = now + TIMED_OUT_NS;
+	}
 }
 
 /*

@@ -310,6 +310,28 @@ static void test_lost_results(void)
 	finish();
 }
 
+/* In a rolling restart, one replica has just lost the client's address when the primary leaves. */
+static void test_read_in_rolling_restart(void)
+{
+	start();
+	fk.cluster.cfg.read_only = true;
+	fk.only_primary = true;
+	for (u32 i = 1; i < FAKE_N; i++) {
+		fk.r[i].found = 'a';
+		fk.r[i].view = 1;
+	}
+	fk.r[0].way = FAKE_SILENT;
+	fk.r[3].client_len = 0;
+	/* Only replica 2 reports the new view in time, which does not convince the client. */
+	fk.r[1].lose_datagrams = 1;
+	if (pbft_client_read(client, operation, operation_len, 0, op_done, NULL))
+		abort();
+	outstanding = 1;
+	ok(completes_within(T_BASE / 16),
+	   "a read in a rolling restart waits for only one retransmission timeout");
+	finish();
+}
+
 int main(void)
 {
 	fake_now = 1000 * SEC;
@@ -320,5 +342,6 @@ int main(void)
 	test_partial_answers();
 	test_late_digests();
 	test_lost_results();
+	test_read_in_rolling_restart();
 	return done_testing();
 }

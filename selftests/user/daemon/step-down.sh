@@ -1,11 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# During planned restarts no client may wait for more than a tenth of Timeout. Timeout is long here,
-# so that this bound holds on a busy machine. TIMEOUT_MS=1000 measures with the default Timeout.
+# During planned restarts no client may wait for more than a tenth of Timeout. A retransmission takes
+# a third of that. Timeout is long here, so that the rest covers the seconds for which other tests
+# stall the disk. TIMEOUT_MS=1000 measures with the default Timeout.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 
-timeout_ms=${TIMEOUT_MS:-20000}
+timeout_ms=${TIMEOUT_MS:-60000}
 
 ctl() { "$bin/pbftctl" "$@" >out 2>err; }
 prints() { pattern=$1 && shift && ctl "$@" && grep -q -e "$pattern" out; }
