@@ -399,6 +399,8 @@ void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u3
 void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now);
 /* Send the request in @s to the replicas that its last transmission has left out. */
 void pbft_client_copy(struct pbft_client *c, struct slot *s, u64 now);
+/* Send all replicas a copy of the request in @s that asks none of them for a large result. */
+void pbft_client_ask_digests(struct pbft_client *c, struct slot *s);
 /*
  * Send the read in @s to the replicas in the bitmap @to. The first call chooses which of them is to
  * send the full result.

@@ -91,34 +91,25 @@ static bool may_block(const struct pbft_client *c, const struct slot *s)
 	       !pbft_has_survivor(&c->voters, answered);
 }
 
-/* Has a later request got its result? The request in @s has then executed too. */
-static bool is_overtaken(struct pbft_client *c, const struct slot *s)
-{
-	for (u64 t = s->t + 1; t < c->next_t; t++) {
-		struct slot *later = slot_of(c, t);
-
-		if (later->state == SLOT_FREE && !(request_of(later)->flags & PBFT_REQUEST_LOGGED))
-			return true;
-	}
-	return false;
-}
-
 bool pbft_client_check_session(struct pbft_client *c, u64 executed, bool skipped, u64 now)
 {
 	struct slot *s = slot_of(c, c->oldest);
-	const bool full = !has_free_slot(c) || !has_free_index(c);
-	/* Each reply to a retransmission has the whole result, so the path may lose them all. */
-	const bool replies_lost = !skipped && full && is_overtaken(c, s);
 
 	/*
 	 * The path may lose a large result. Give only that up, and only once nothing else can be sent.
-	 * The replies that proved its execution may have expired by then.
+	 * Matching digests must have proved its execution. Each reply to a retransmission has the whole
+	 * result and may be lost too, so ask for the digests separately.
 	 */
-	if (s->body_asked && full && now - s->first_sent >= ABANDON_AFTER * c->cluster->cfg.t_base) {
-		give_up(c, s, -ENODATA);
-		return true;
+	if (!(has_free_slot(c) && has_free_index(c)) &&
+	    now - (s->body_asked ?: s->first_sent) >= ABANDON_AFTER * c->cluster->cfg.t_base) {
+		if (s->body_asked) {
+			give_up(c, s, -ENODATA);
+			return true;
+		}
+		if (!skipped)
+			pbft_client_ask_digests(c, s);
 	}
-	if (!skipped && !replies_lost && !may_block(c, s))
+	if (!skipped && !may_block(c, s))
 		return false;
 	if (!s->executed || executed <= s->executed) {
 		s->ignored = 0;
@@ -130,10 +121,6 @@ bool pbft_client_check_session(struct pbft_client *c, u64 executed, bool skipped
 	if (++s->ignored <= IGNORED_MAX ||
 	    now - s->ignored_since < ABANDON_AFTER * c->cluster->cfg.t_base)
 		return false;
-	if (replies_lost && !s->skipped) {
-		give_up(c, s, -ENODATA);
-		return true;
-	}
 	c->stats.reverted += s->skipped;
 	abandon_session(c, now);
 	return true;

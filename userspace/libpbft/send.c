@@ -13,6 +13,7 @@
 
 /* A client with its own socket uses GSO after this many fragmented requests. */
 #define GSO_AFTER	16
+#define REPLIER_NONE	PBFT_N_MAX	/* the id of no replica */
 
 /*
  * Send the collected datagrams. Those that a full socket does not accept in time are dropped,
@@ -129,8 +130,8 @@ static u8 choose_replier(struct pbft_client *c, const struct slot *s, u64 among,
 	return among & BIT_ULL(first) ? first : __ffs64(among);
 }
 
-/* Choose the replica that sends the full result, and compute the request's MAC for each replica. */
-static void seal(struct pbft_client *c, struct slot *s, u64 now)
+/* Name the replica that sends the full result, and compute the request's MAC for each replica. */
+static void seal(struct pbft_client *c, struct slot *s, u8 replier)
 {
 	struct pbft_request *m = (void *)s->msg.data;
 	u8 *mac = s->msg.data + s->msg.len;
@@ -138,12 +139,11 @@ static void seal(struct pbft_client *c, struct slot *s, u64 now)
 	u32 len = s->msg.len, i;
 	const void *input;
 
-	s->replier = choose_replier(c, s, all_replicas(c), now);
-	m->replier = s->replier;
+	pbft_client_flush_slot(c, s);
+	m->replier = replier;
 	input = pbft_mac_input(c->cluster->encrypt, m, &len, &summary, NULL);
 	for (i = 0; i < c->n; i++)
 		pbft_mac(&c->peers[i].tx, input, len, mac + i * PBFT_MAC_LEN);
-	s->sealed = true;
 }
 
 static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 now)
@@ -205,20 +205,33 @@ static void transmit_fragments(struct pbft_client *c, u64 to, const void *msg,
 	}
 }
 
-static void transmit_to(struct pbft_client *c, struct slot *s, u64 to, u64 now)
+static void transmit_sealed(struct pbft_client *c, struct slot *s, u64 to)
 {
 	u32 len = slot_bytes(c, s);
 
-	if (!s->sealed) {
-		pbft_client_flush_slot(c, s);
-		seal(c, s, now);
-	}
 	if (!slot_is_fragmented(c, s)) {
 		tx_add_set(c, to, s->msg.data, len, false);
 		s->batch = c->transport->batch;
 	} else {
 		transmit_fragments(c, to, s->msg.data, len);
 	}
+}
+
+static void transmit_to(struct pbft_client *c, struct slot *s, u64 to, u64 now)
+{
+	if (!s->sealed) {
+		s->replier = choose_replier(c, s, all_replicas(c), now);
+		seal(c, s, s->replier);
+		s->sealed = true;
+	}
+	transmit_sealed(c, s, to);
+}
+
+void pbft_client_ask_digests(struct pbft_client *c, struct slot *s)
+{
+	seal(c, s, REPLIER_NONE);
+	transmit_sealed(c, s, all_replicas(c));
+	s->sealed = false;
 }
 
 void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)

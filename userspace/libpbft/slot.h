@@ -77,12 +77,12 @@ struct slot {
 	 */
 	bool to_all;
 	/*
-	 * Set once we have retransmitted the request to get the full result, after the replicas
-	 * agreed on its digest. A retransmission before that agreement does not set the flag,
-	 * because the replicas may still execute the original request, which asks only one replica
-	 * for the full result.
+	 * When we retransmitted the request to get the full result, after the replicas agreed on
+	 * its digest, or 0. A retransmission before that agreement does not count, because the
+	 * replicas may still execute the original request, which asks only one replica for the full
+	 * result.
 	 */
-	bool body_asked;
+	u64 body_asked;
 	u8 early_resends;	/* times that @resend_early_at was set; at most EARLY_MAX */
 	/*
 	 * How many times this fragmented request was retransmitted unchanged, still asking only one

@@ -295,7 +295,7 @@ static void test_lost_results(void)
 
 	start();
 	submit_in_outage(PBFT_CLIENT_WINDOW, FAKE_DIGEST_ONLY);
-	completes_within(10 * T_BASE);
+	completes_within(7 * T_BASE);
 	set_way(0);
 	ok(completes_within(60 * T_BASE), "an outage does not count as time in which results were lost");
 	finish();
