@@ -6,10 +6,11 @@
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"
 
+# enter I [SNAPSHOT]
 enter()
 {
 	: >"log.$1"
-	pbftctl join "$(bundle "$1")" --dir "m$1" --run -- --journal-size 16M \
+	pbftctl join "$(bundle "$1")" --dir "m$1" ${2:+--restore "$2"} --run -- --journal-size 16M \
 		--metrics "127.0.1.$(($1 + 1)):$port" >"log.$1" 2>&1 &
 	echo $! >"pid.$1"
 	pids="$pids $!"
@@ -50,6 +51,11 @@ stop 2 3
 check "a replica without a quorum is not ready" within 120 answers 0 readyz 503
 check "but live" answers 0 livez 200
 enter 2
+are_ready 0 1 2 || bail "the cluster does not recover"
+rm -r m3
+ctl invite "$(machine 3)" --replace 3 || bail "invite failed: $(cat err)"
+enter 3 first-snapshot
+check "an invited machine ignores the --restore of the first ones" are_ready 3
 
 mkdir secret
 if unshare -m mount -t tmpfs none secret 2>/dev/null; then

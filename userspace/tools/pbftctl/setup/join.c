@@ -130,8 +130,11 @@ static const char *parse_listen(void *listen, const char *text)
 	return NULL;
 }
 
-static int check_options(const struct join *j)
+static int check_options(struct join *j)
 {
+	/* All pods have the same command, but one that was invited later fetches its state. */
+	if (j->run && j->b.role == BUNDLE_STANDBY)
+		j->restore = NULL;
 	if (j->arg[1] && !j->run)
 		return usage_error(j->cmd, "too many arguments: %s", j->arg[1]);
 	if (j->run && (!j->dir || j->b.role == BUNDLE_CLIENT))
