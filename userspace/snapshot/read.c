@@ -93,7 +93,7 @@ static int read_header(struct reader *r)
 				    r->f->name);
 	if (!rc && (!r->len || memcmp(r->buf, PBFT_SNAP_MAGIC, min(r->len, sizeof(h->magic)))))
 		rc = pbft_snap_fail(r->err, -EBADMSG, "%s: %s", r->f->name,
-				    r->len ? "this is not a snapshot file" : "the file is empty");
+				    r->len ? "this is not a snapshot file, or its beginning is damaged" : "the file is empty");
 	rc = rc ?: take(r, sizeof(*h), &data);
 	if (rc)
 		return rc;
