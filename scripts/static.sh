@@ -178,9 +178,10 @@ clang_configuration()
 
 # Configure a kernel tree with clang, far enough to build modules against it.
 need_clang_tree()
-{
+(
 	local tree=$PWD/$out/tree-clang kmake
-	need_linux || return
+	# The checks clang and clang_link share the tree, and may run at the same time.
+	exec 9>"$tree.lock" && flock 9 && need_linux || return
 	! clang_configuration | cmp -s - "$tree/pbft-ready" || return 0
 	kmake="make -s -C $linux/ O=$tree LLVM=1"
 	rm -rf "$tree" && mkdir -p "$tree" && $kmake tinyconfig >/dev/null &&
@@ -191,7 +192,7 @@ need_clang_tree()
 	# series.
 	cp "/lib/modules/$(scripts/vm/kernel-version)/build/Module.symvers" "$tree" &&
 		clang_configuration >"$tree/pbft-ready"
-}
+)
 
 # with_clang NAME TITLE OPTION...: lint with the compiler clang
 with_clang()
