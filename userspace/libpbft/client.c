@@ -234,7 +234,7 @@ static void queue(struct pbft_client *c, struct slot *s)
 {
 	s->state = SLOT_QUEUED;
 	s->callback.owed = false;
-	s->body_asked = 0;
+	s->body_asked_at = 0;
 	s->early_resends = 0;
 	s->executed = 0;
 	s->unchanged_resends = 0;

@@ -95,17 +95,17 @@ bool pbft_client_check_session(struct pbft_client *c, u64 executed, bool skipped
 {
 	struct slot *s = slot_of(c, c->oldest);
 
-	/*
-	 * The path may lose a large result. Give only that up, and only once nothing else can be sent.
-	 * Matching digests must have proved its execution. Each reply to a retransmission has the whole
-	 * result and may be lost too, so ask for the digests separately.
-	 */
+	/* The path may lose a large result. Give only that up, once nothing else can be sent. */
 	if (!(has_free_slot(c) && has_free_index(c)) &&
-	    now - (s->body_asked ?: s->first_sent) >= ABANDON_AFTER * c->cluster->cfg.t_base) {
-		if (s->body_asked) {
+	    now - (s->body_asked_at ?: s->first_sent) >= ABANDON_AFTER * c->cluster->cfg.t_base) {
+		if (s->body_asked_at) {
 			give_up(c, s, -ENODATA);
 			return true;
 		}
+		/*
+		 * Matching digests must first prove the execution. Each reply to a retransmission
+		 * has the whole result and may be lost too, so ask for the digests separately.
+		 */
 		if (!skipped)
 			pbft_client_ask_digests(c, s);
 	}

@@ -390,7 +390,7 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 		body = pbft_client_find_body(s, &v->digest);
 		if (body)
 			decided(c, s, v, body, now);
-		else if (!try_logged(c, s, now) && !s->body_asked && s->resend_at > soon)
+		else if (!try_logged(c, s, now) && !s->body_asked_at && s->resend_at > soon)
 			/* Only the full result is missing. Retransmit early if it does not come. */
 			s->resend_at = soon;
 	}
@@ -461,7 +461,7 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	for (u32 i = 0; s->state == SLOT_SENT && i < c->n; i++)
 		if (confirms_execution(v, &s->votes[i]))
 			try_decide(c, s, &s->votes[i], now);
-	if (!c->srtt && s->state == SLOT_SENT && !s->body_asked && pbft_client_lacks_body(c, s))
+	if (!c->srtt && s->state == SLOT_SENT && !s->body_asked_at && pbft_client_lacks_body(c, s))
 		pbft_client_await_body(c, s, now);
 }
 

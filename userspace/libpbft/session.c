@@ -67,7 +67,7 @@ static void reset_slot(struct pbft_client *c, struct slot *s)
 	request_of(s)->hdr.sender = cpu_to_le32(c->sender);
 	request_of(s)->hdr.seq = cpu_to_le64(pbft_wire_number(c, s));
 	s->sealed = false;
-	s->body_asked = 0;
+	s->body_asked_at = 0;
 	memset(s->votes, 0, c->n * sizeof(*s->votes));
 }
 

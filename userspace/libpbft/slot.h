@@ -82,7 +82,7 @@ struct slot {
 	 * replicas may still execute the original request, which asks only one replica for the full
 	 * result.
 	 */
-	u64 body_asked;
+	u64 body_asked_at;
 	u8 early_resends;	/* times that @resend_early_at was set; at most EARLY_MAX */
 	/*
 	 * How many times this fragmented request was retransmitted unchanged, still asking only one

@@ -215,8 +215,8 @@ static bool has_reply(const struct pbft_client *c, const struct slot *s)
 static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 {
 	pbft_client_expire_votes(c, s, now);
-	if (!s->body_asked && pbft_client_lacks_body(c, s)) {
-		s->body_asked = now;
+	if (!s->body_asked_at && pbft_client_lacks_body(c, s)) {
+		s->body_asked_at = now;
 		if (slot_has_replier(s))
 			c->peers[s->replier].avoid_until = now + AVOID_NS;
 	} else {
