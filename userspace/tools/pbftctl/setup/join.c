@@ -130,11 +130,8 @@ static const char *parse_listen(void *listen, const char *text)
 	return NULL;
 }
 
-static int check_options(struct join *j)
+static int check_options(const struct join *j)
 {
-	/* All pods have the same command, but one that was invited later fetches its state. */
-	if (j->run && j->b.role == BUNDLE_STANDBY)
-		j->restore = NULL;
 	if (j->arg[1] && !j->run)
 		return usage_error(j->cmd, "too many arguments: %s", j->arg[1]);
 	if (j->run && (!j->dir || j->b.role == BUNDLE_CLIENT))
@@ -576,9 +573,13 @@ static int run(const struct command *cmd, int argc, char **argv)
 		{ .name = "client", .value = &j.client },
 	};
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), j.arg, 1, 1 + VALUES_MAX) ?:
-		 bundle_read(cmd, &j.b, j.arg[0]) ?: find_paths(&j) ?: check_options(&j) ?:
-		 check_time(&j) ?: check_files(&j) ?: check_key(&j) ?: check_database(&j);
+		 bundle_read(cmd, &j.b, j.arg[0]);
 
+	/* All pods have the same command, but one that was invited later fetches its state. */
+	if (j.run && j.b.role == BUNDLE_STANDBY)
+		j.restore = NULL;
+	rc = rc ?: find_paths(&j) ?: check_options(&j) ?: check_time(&j) ?: check_files(&j) ?:
+	     check_key(&j) ?: check_database(&j);
 	if (!rc)
 		rc = j.b.role == BUNDLE_CLIENT ? join_client(&j) : join_replica(&j);
 	bundle_free(&j.b);
