@@ -502,6 +502,8 @@ bool pbft_client_may_send(const struct pbft_client *c, const struct slot *s);
 /* recover.c */
 /* Call this before a HELLO is repeated. */
 void pbft_client_check_port(struct pbft_client *c, u64 now);
+/* Is the window full, and @s its oldest request, whose result is so late that it may be lost? */
+bool pbft_client_is_blocked_by(const struct pbft_client *c, const struct slot *s, u64 now);
 /*
  * Call this before the oldest request is retransmitted, with the last batch that the cluster is known
  * to have executed. @skipped: the replicas lack its predecessor, although that has had a result.

@@ -91,13 +91,18 @@ static bool may_block(const struct pbft_client *c, const struct slot *s)
 	       !pbft_has_survivor(&c->voters, answered);
 }
 
+bool pbft_client_is_blocked_by(const struct pbft_client *c, const struct slot *s, u64 now)
+{
+	return s->t == c->oldest && !(has_free_slot(c) && has_free_index(c)) &&
+	       now - (s->body_asked_at ?: s->first_sent) >= ABANDON_AFTER * c->cluster->cfg.t_base;
+}
+
 bool pbft_client_check_session(struct pbft_client *c, u64 executed, bool skipped, u64 now)
 {
 	struct slot *s = slot_of(c, c->oldest);
 
 	/* The path may lose a large result. Give only that up, once nothing else can be sent. */
-	if (!(has_free_slot(c) && has_free_index(c)) &&
-	    now - (s->body_asked_at ?: s->first_sent) >= ABANDON_AFTER * c->cluster->cfg.t_base) {
+	if (pbft_client_is_blocked_by(c, s, now)) {
 		if (s->body_asked_at) {
 			give_up(c, s, -ENODATA);
 			return true;

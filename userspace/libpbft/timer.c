@@ -246,9 +246,13 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
  * counts the fragmented requests so far.
  */
 static bool must_wait_for_reassembly(const struct pbft_client *c, const struct slot *s,
-				     u32 *fragmented)
+				     u32 *fragmented, u64 now)
 {
-	return slot_is_fragmented(c, s) && ++*fragmented > PBFT_REASM_SLOTS && s->to_all;
+	if (!slot_is_fragmented(c, s))
+		return false;
+	/* A request that blocks the client is also sent in a version that asks for digests. */
+	*fragmented += pbft_client_is_blocked_by(c, s, now) ? 2 : 1;
+	return *fragmented > PBFT_REASM_SLOTS && s->to_all;
 }
 
 /* Handle all expired timers. Callbacks may submit operations meanwhile. */
@@ -264,7 +268,7 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 		struct slot *s = slot_of(c, t);
 
 		if (s->t == t && s->state == SLOT_SENT) {
-			const bool must_wait = must_wait_for_reassembly(c, s, &fragmented);
+			const bool must_wait = must_wait_for_reassembly(c, s, &fragmented, now);
 
 			if (now >= slot_resend_due(s) && must_wait)
 				pbft_client_restart_timer(c, s, now);

@@ -174,6 +174,25 @@ static void test_lost_fragments(void)
 	}
 }
 
+/* The copy that asks for digests is a message of its own, and must not evict the others. */
+static void test_reassembly_slots(void)
+{
+	const u64 longest_timeout = 8 * T_BASE;
+	const u32 rounds = 40;
+	u32 before;
+
+	start();
+	set_silent(0xf);
+	submit(PBFT_CLIENT_WINDOW, 4000);
+	completes_within(60 * T_BASE);
+	await_retransmission();
+	before = fk.r[1].requests;
+	completes_within(rounds * longest_timeout);
+	ok(fk.r[1].requests > before && fk.r[1].requests - before <= rounds * PBFT_REASM_SLOTS,
+	   "a client with a full window repeats no more messages than a replica reassembles");
+	finish();
+}
+
 static void test_partial_answers(void)
 {
 	u64 before;
@@ -339,6 +358,7 @@ int main(void)
 		operation[i] = i * 7 + i / 251;
 	test_largest();
 	test_lost_fragments();
+	test_reassembly_slots();
 	test_partial_answers();
 	test_late_digests();
 	test_lost_results();
