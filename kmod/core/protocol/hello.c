@@ -56,40 +56,6 @@ static void answer(struct pbft_core *c, const struct pbft_client *cl)
 }
 
 /*
- * Must the answer wait until the application has looked up the client's stored session? After a
- * restart or a state transfer only the application knows that session. Had we accepted an older
- * one, the client's first request would be STALE, and the client could not send it again.
- *
- * The application may drop a lookup or be unable to answer yet, so each HELLO repeats it, but only
- * for one base timeout.
- */
-static bool needs_lookup(struct pbft_core *c, struct pbft_client *cl)
-{
-	if (cl->committed_known || cl->lookup.done)
-		return false;
-	cl->lookup.since = cl->lookup.since ?: c->now;
-	return pbft_within(c, cl->lookup.since, c->cfg.t_base);
-}
-
-void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
-{
-	const struct pbft_hello *m = pkt->data;
-	struct pbft_client *cl;
-
-	if (pkt->head.view && pkt->head.seq == PBFT_HELLO_LAST)
-		return;
-	cl = pbft_client_get(c, pkt->head.sender);
-	if (!cl)
-		return;
-	cl->hello.session = le64_to_cpu(m->session);
-	cl->hello.seq = pkt->head.seq;
-	if (!needs_lookup(c, cl))
-		answer(c, cl);
-	else if (c->bound && !c->fetching)
-		pbft_read_session(c, cl);
-}
-
-/*
  * Return the client's newest session in the prepared or committed batches that the application has
  * yet to execute. After a crash of all replicas these may have executed once already, and they
  * execute again only after a view change.
@@ -110,12 +76,64 @@ static u64 newest_in_log(struct pbft_core *c, u32 client)
 	return newest;
 }
 
+static void begin_lookup(struct pbft_core *c, struct pbft_client *cl)
+{
+	/* Even a client that we have seen execute may have a newer session in the log. */
+	const u64 logged = newest_in_log(c, cl->id);
+
+	cl->lookup.session = max(cl->lookup.session, logged);
+	cl->lookup.behind = c->last_committed;
+	cl->lookup.since = 0;
+	cl->lookup.begun = true;
+}
+
+/*
+ * Must the answer wait until the application has looked up the client's stored session? After a
+ * restart or a state transfer only the application knows that session. Had we accepted an older
+ * one, the client's first request would be STALE, and the client could not send it again.
+ *
+ * The application may drop a lookup or be unable to answer yet, so each HELLO repeats it, but only
+ * for one base timeout. That begins once the application runs and has executed the batches that
+ * were ahead of the lookup, or is fetching a state instead.
+ */
+static bool needs_lookup(struct pbft_core *c, struct pbft_client *cl)
+{
+	if (cl->committed_known || cl->lookup.done)
+		return false;
+	if (!c->bound || (!c->fetching && c->executed.seq < cl->lookup.behind)) {
+		cl->lookup.since = 0;
+		return true;
+	}
+	cl->lookup.since = cl->lookup.since ?: c->now;
+	return pbft_within(c, cl->lookup.since, c->cfg.t_base);
+}
+
+void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_hello *m = pkt->data;
+	struct pbft_client *cl;
+
+	if (pkt->head.view && pkt->head.seq == PBFT_HELLO_LAST)
+		return;
+	cl = pbft_client_get(c, pkt->head.sender);
+	if (!cl)
+		return;
+	if (!cl->lookup.begun || cl->hello.session != le64_to_cpu(m->session))
+		begin_lookup(c, cl);
+	cl->hello.session = le64_to_cpu(m->session);
+	cl->hello.seq = pkt->head.seq;
+	if (!needs_lookup(c, cl))
+		answer(c, cl);
+	else if (c->bound && !c->fetching)
+		pbft_read_session(c, cl);
+}
+
 void pbft_session_found(struct pbft_core *c, u32 client, const struct pbft_result *res)
 {
 	struct pbft_client *cl = pbft_client_find(c, client);
 	__le64 session = 0;
 
-	if (!cl || !cl->lookup.since || cl->lookup.done)
+	if (!cl || !cl->lookup.begun || cl->lookup.done)
 		return;
 	/* An application of an earlier release has no result for this lookup. */
 	if (res && res->len == sizeof(session) && !c->repairing)

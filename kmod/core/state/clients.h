@@ -93,9 +93,10 @@ struct pbft_client {
 	} hello;		/* the client's newest HELLO */
 	/* The lookup of the client's stored session in the application's state: see hello.c. */
 	struct {
-		u64 since;	/* when we first asked; 0: we have not */
+		u64 behind;	/* the last committed batch at the session's first HELLO */
+		u64 since;	/* when its timeout began; 0: it has not */
 		u64 session;
-		bool done;
+		bool begun, done;
 	} lookup;
 	/*
 	 * The client's session and next operation number once all committed batches have executed.

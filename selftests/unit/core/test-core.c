@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 #include <stdlib.h>
+#include "core/internal.h"
 #include "core/protocol/hello.h"
 #include "../alloc.h"
 #include "../core-peers.h"
@@ -134,9 +135,9 @@ static void test_hello(void)
 	peers_stop(&p);
 }
 
-static void test_hello_lookup(void)
+/* Commit a request of session 5 in batch 1, and leave it unexecuted. */
+static void start_with_session_in_log(void)
 {
-	const struct pbft_read_answer nothing = { 0 };
 	struct peers_batch b = peers_one(1, 1);
 
 	peers_start(&p, true);
@@ -146,6 +147,13 @@ static void test_hello_lookup(void)
 	/* As after a restart, the core now knows nothing of the client's sessions. */
 	pbft_client_del(p.core, PEERS_CLIENT);
 	pbft_client_add(p.core, PEERS_CLIENT);
+}
+
+static void test_hello_lookup(void)
+{
+	const struct pbft_read_answer nothing = { 0 };
+
+	start_with_session_in_log();
 	send_hello(PEERS_CLIENT, 4, 1);
 	ok(!p.sent[PBFT_HELLO_ACK] && p.out[PBFT_OUT_READ] == 1, "a HELLO waits for the stored session");
 	pbft_read_done(p.core, p.now, &p.read, &nothing);
@@ -153,6 +161,47 @@ static void test_hello_lookup(void)
 	peers_drain(&p);
 	ok(p.sent[PBFT_HELLO_ACK] == 1 && p.hello_ack == PBFT_HELLO_REPLACED,
 	   "it is refused, once, if a newer session is in the log but has not executed");
+	peers_stop(&p);
+}
+
+static void send_hello_after_timeout(u64 seq)
+{
+	p.now += p.core->cfg.t_base;
+	send_hello(PEERS_CLIENT, 4, seq);
+}
+
+static void test_hello_during_start(void)
+{
+	struct peers_batch b = peers_one(2, 1);
+	struct pbft_log_head head;
+
+	start_with_session_in_log();
+	send_hello(PEERS_CLIENT, 4, 1);
+	send_hello_after_timeout(2);
+	ok(!p.sent[PBFT_HELLO_ACK], "a HELLO waits for an application that is still catching up");
+	peers_stop(&p);
+
+	start_with_session_in_log();
+	b.session = 7;
+	peers_commit(&p, 1, &b);
+	peers_execute(&p, 1, 8);
+	send_hello(PEERS_CLIENT, 6, 1);
+	ok(p.sent[PBFT_HELLO_ACK] == 1 && p.hello_ack == PBFT_HELLO_REPLACED,
+	   "a newer session in the log counts even if an older one has executed");
+	peers_stop(&p);
+
+	start_with_session_in_log();
+	peers_execute(&p, 1, 8);
+	pbft_client_del(p.core, PEERS_CLIENT);
+	pbft_client_add(p.core, PEERS_CLIENT);
+	head = p.core->executed;
+	pbft_unbind(p.core);
+	send_hello(PEERS_CLIENT, 4, 1);
+	send_hello_after_timeout(2);
+	pbft_bind(p.core, p.now, &head);
+	send_hello_after_timeout(3);
+	ok(!p.sent[PBFT_HELLO_ACK] && p.out[PBFT_OUT_READ] == 1,
+	   "an application that starts late is still asked for the stored session");
 	peers_stop(&p);
 }
 
@@ -321,6 +370,7 @@ int main(void)
 	test_clients();
 	test_hello();
 	test_hello_lookup();
+	test_hello_during_start();
 	test_hello_check();
 	test_refused_hello();
 	test_counters();

@@ -124,6 +124,8 @@ static void test_lookup(void)
 	p.now += p.core->cfg.t_base;
 	greet(&p, SUB(3), 10, 6);
 	ok(p.hello_ack == 6, "an application that does not answer delays a HELLO by one timeout");
+	greet(&p, SUB(3), 11, 1);
+	ok(!p.sent[PBFT_HELLO_ACK] && p.out[PBFT_OUT_READ] == 1, "the next session asks it again");
 	peers_stop(&p);
 }
 
