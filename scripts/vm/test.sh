@@ -50,6 +50,21 @@ fails()
 	! "$@"
 }
 
+# aborted_after LINE: judge a User Mode Linux whose command has succeeded, and which has aborted after
+# this line on its console.
+aborted_after()
+{
+	echo "[    6.270000] $1" >"$tmp/console"
+	PYTHONPATH=$here python3 -B - "$tmp/console" <<'END'
+import sys
+from types import SimpleNamespace as Fake
+from vmlib import run, uml
+vm = Fake(console=sys.argv[1], errors="/dev/null", is_uml=True, clean=uml.CLEAN_EXIT,
+          proc=Fake(returncode=134))
+sys.exit(run.verdict(Fake(allow_splat=False, verbose=False), Fake(status=0), vm, False))
+END
+}
+
 # Print the pids of the QEMU, switch and supervisor processes that this test has started.
 ours()
 {
@@ -182,6 +197,8 @@ check "run: a race with the kernel is" status 120 vm run -- \
 	sh -c 'echo "BUG: KCSAN: data-race in f / g [pbft]" > /dev/kmsg'
 check "run: panic" status 121 vm run -- sh -c 'echo c > /proc/sysrq-trigger'
 check "run: power-off is no success" status 121 vm run -- poweroff -f
+check "run: User Mode Linux may abort once it has halted" aborted_after 'reboot: System halted'
+check "run: but not earlier" status 121 aborted_after 'selftest 1 basic begins'
 check "run: a killed runner leaves no process" killed_runner
 check "run: --icount repeats to the byte" repeats
 

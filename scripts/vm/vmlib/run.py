@@ -78,10 +78,11 @@ class Machine:
                                                 for name in ("console", "port", "errors"))
         self.copier = None
         kernel = Kernel(opts.kernel)
+        self.is_uml = kernel.is_uml()
         initrd = os.path.join(where, "initrd")
         initramfs.compose(initrd, kernel, initramfs.overlay(kernel, opts.cmd, opts.file, opts.dir))
         with open(self.errors, "wb") as stderr:
-            if kernel.is_uml():
+            if self.is_uml:
                 self.start_uml(where, opts, kernel, initrd, stderr)
             else:
                 self.start_qemu(where, opts, kernel, initrd, stderr)
@@ -160,7 +161,8 @@ def show_new(path, shown):
 
 def verdict(opts, out, vm, timed_out):
     """Say what went wrong, if anything did, and find the status for it."""
-    clean = out.status is not None and vm.proc.returncode == vm.clean
+    halted = vm.is_uml and "".join(tail(vm.console, 1)).endswith(uml.HALTED)
+    clean = out.status is not None and (halted or vm.proc.returncode == vm.clean)
     splats = splat.find_in_file(vm.console)
     for lines in splats:
         say("kernel complaint%s:" % (" (allowed)" if opts.allow_splat else ""))

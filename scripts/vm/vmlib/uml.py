@@ -19,6 +19,8 @@ APPEND = ("quiet loglevel=5 con0=null,fd:1 con=null ssl0=null,fd:3 ssl=null "
           "random.trust_cpu=on rdinit=/init")
 PORT = "/dev/ttyS0"
 CLEAN_EXIT = 0      # after a crash it is not
+# The kernel's last line. Its process sometimes aborts after that, while it cleans up.
+HALTED = "reboot: System halted"
 
 # Not the namespace's first process: that one could not be killed by a signal.
 # Descriptor 3 is the pipe, whatever number it had with us.
