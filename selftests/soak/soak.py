@@ -289,6 +289,8 @@ def enter_vm(client: Path, seed: int) -> None:
     sys.stdout.flush()
     os.execvp("env", [
         "env", f"VM_BUILD={BUILD}", str(top / "scripts/vm/vm"), "run", "--mem=1536",
+        # khugepaged would fill sparsely used memory at any time, which looks like growth.
+        "--append=transparent_hugepage=never",
         "--timeout=3600", *(f"--file={file}" for file in files), "--",
         "sh", "-ec", 'load-pbft; B=/usr exec "$@"', "sh", os.path.realpath(sys.executable), "-BS",
         "-Xutf8", "/selftests/soak/soak.py", *sys.argv[1:], f"--seed={seed}", "--dir=/tmp",
