@@ -61,8 +61,8 @@ class Cluster(Replicas):
 
 
 def ratio(values: list[float], base: list[float], aim: "float | None") -> str:
-    median = statistics.median(value / other for value, other in zip(values, base))
-    return f"{median:.2f}" + (f" ({'misses' if median > aim else 'meets'} {aim})" if aim else "")
+    value = statistics.median(values) / statistics.median(base)
+    return f"{value:.2f}" + (f" ({'misses' if value > aim else 'meets'} {aim})" if aim else "")
 
 
 def report(samples: dict[int, list[Sample]]) -> str:
