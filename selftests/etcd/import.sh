@@ -111,14 +111,16 @@ puts more 1025 >request
 check "but no more" fails_with 'too many operations' new txn <request
 check "the cluster's own snapshot finds no damage" ctl snapshot save m0 own
 
-brief=$(grant 10)
-old put brief 1 --lease "$brief" && old snapshot save brief.db
+keys "$etcd" >lasting
+old put brief 1 --lease "$(grant 10)"
 kill "$etcd_pid" && within 120 gone "$etcd_pid"
 check "a stopped member's database is a snapshot too" [ -n "$(id_of etcd.data/member/snap/db)" ]
 check "it gets a warning that it has no checksum" grep -q checksum err
-restore brief.db
+restore etcd.data/member/snap/db
 pbft-etcd -c app/cluster.conf -k cluster/client.key -l "127.0.1.2:$port" --timeout 120 2>log.second &
 pids="$pids $!" endpoint=127.0.1.2:$port
 logs second listening || bail "the gateway does not start"
 check "an imported lease expires" within 120 is_gone brief
+keys "$endpoint" >imported
+check "the other keys of the stopped member remain" cmp lasting imported
 done_testing
