@@ -13,16 +13,23 @@ performs() { ctl check perf >report 2>&1; grep -q Throughput report && ! grep -q
 
 skip_without etcd etcdctl
 start_cluster
-start_gateway
+start_gateway --max-txn-ops 200
 start_etcd
 for key in /registry/a /registry/b plain "$(printf '\377')"; do
 	old put "$key" "$key" >/dev/null
+done
+lease=$(old lease grant 3000 | cut -d ' ' -f 2)
+for first in 1 101; do
+	{ echo && seq -f "put /events/%g x --lease=$lease" $first $((first + 99)) && echo && echo; } |
+		old txn >/dev/null || bail "etcd refuses the keys of a lease"
 done
 head -c 1000000 /dev/urandom | old put large >/dev/null
 etcdctl --endpoints "$etcd" --dial-timeout 120s make-mirror "$endpoint" >mirror.log 2>&1 &
 mirror=$!
 pids="$pids $mirror"
 check "make-mirror copies all keys" within 120 same
+old lease revoke "$lease" >/dev/null || bail "etcd does not revoke the lease"
+check "make-mirror follows a revision that deletes 200 keys" within 120 same
 old put later 1 >/dev/null && old del plain >/dev/null
 kill_primary
 check "make-mirror follows later changes after the primary is killed" within 120 same
