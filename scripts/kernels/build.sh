@@ -15,6 +15,9 @@
 # path of the source, and unpacks it if necessary.
 
 set -e
+# The options of a calling make are not meant for the kernel's, which would print its directories
+# into the version, and warn that it cannot reach the job server.
+unset MAKEFLAGS MFLAGS MAKELEVEL
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 top=$(CDPATH='' cd -- "$here/../.." && pwd)
 trees=${KERNELS_DIR:-$top/build/kernels}
