@@ -113,18 +113,20 @@ def units(step: str = "units") -> list[Test]:
 
 
 def sim(more: bool = False) -> list[Test]:
-    """Return the simulator runs: some with fixed seeds, and one with fresh seeds."""
+    """Return the simulator runs. Each of the two steps has half of the fixed seeds."""
     seeds = int(os.environ.get("SIM_SEEDS", "600"))
+    half = seeds // 2
     run = f"{B}/bin/pbft-sim --jobs {len(CPUS)} --seeds"
     if more:
-        return [one("sim-twice", f"{run} {seeds // 4} --twice", tap=False),
+        return [one("sim-fixed-more", f"{run} {seeds - half} --start {half + 1}", tap=False),
+                one("sim-twice", f"{run} {seeds // 4} --twice", tap=False),
                 one("sim-modes", f"selftests/sim/modes.sh {B}/bin/pbft-sim {seeds // 4 + 1}"),
                 one("sim-drag", f"{B}/bin/pbft-sim-drag"),
                 one("sim-keys", f"{B}/bin/pbft-sim-keys")]
-    return [one("sim-fixed", f"{run} {seeds} --start 1", tap=False),
+    return [one("sim-fixed", f"{run} {half} --start 1", tap=False),
             one("sim-open", f"{B}/bin/pbft-sim-open 1 {seeds // 6 + 1}", tap=False),
             one("sim-open-byzantine", f"{B}/bin/pbft-sim-open 1 8 --too-many", tap=False),
-            one("sim-fresh", f"{run} {seeds // 2} --start ${{SIM_START:-$(date +%s)}}", tap=False)]
+            one("sim-fresh", f"{run} {half} --start ${{SIM_START:-$(date +%s)}}", tap=False)]
 
 
 def kselftest_names() -> list[str]:
@@ -206,7 +208,7 @@ STEPS = [
 
     Step("units-more", CI, "the tests that build earlier releases, and other long ones",
          functools.partial(units, "units-more"), "userspace", "units", EVERYTHING),
-    Step("sim-more", CI, "the simulator's other modes, and the defences against faulty nodes",
+    Step("sim-more", CI, "further seeds and modes, and the defences against faulty nodes",
          functools.partial(sim, more=True), programs("pbft-sim", "pbft-sim-drag", "pbft-sim-keys"),
          "build"),
     Step("torture-more", CI, "three more seeds of make torture",
