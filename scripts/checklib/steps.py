@@ -204,7 +204,7 @@ STEPS = [
     Step("torture", CHECK, "three seeds of make torture",
          each(one("torture", "selftests/torture/torture.py --start 1 --seeds 3")),
          "torture-programs", "torture"),
-    Step("kselftest", CHECK, "the module: a test of each of its parts", kselftests("kselftest")),
+    Step("kselftest", CHECK, "the module's basic tests", kselftests("kselftest")),
 
     Step("units-more", CI, "the tests that build earlier releases, and other long ones",
          functools.partial(units, "units-more"), "userspace", "units", EVERYTHING),
