@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# Each DIRECTORY/test-NAME.c becomes the program unit-NAME; `make check` runs them all.
+# Each DIRECTORY/test-NAME.c becomes the program unit-NAME, which scripts/check.py runs.
 
 # $(call unit-tests,PREFIX,SOURCES) defines the program PREFIX-NAME for each source test-NAME.c.
 unit-name = $(patsubst test-%.c,$(1)-%,$(notdir $(2)))
