@@ -15,6 +15,12 @@ one_by_one()
 	field_is 0 daemon_direct -gt 0
 }
 
+# Print the number of messages that replica 0 has sent to its daemon from its work item.
+by_work_item()
+{
+	both=$(fields 0 daemon_messages daemon_direct) && echo $((${both% *} - ${both#* }))
+}
+
 need nl-daemon pbft-kv
 make_net 4
 make_conf 4 CheckpointInterval=64 Window=512 Timeout=5s BatchMax=4 Pipeline=16
@@ -27,15 +33,19 @@ for id in 0 1 2 3; do
 	eval "DAEMON_$id=$PID"
 done
 wait_all wait_active
-singles=0
+# The module sends nothing directly until the daemon has returned its first results.
+check "the first record is stored" kv put one first
+check "replica 0 has executed it" wait_field 0 last_exec -ge 1
+singles=1
 check "a message goes to an idle daemon directly, without the work item" retry "$WAIT_MAX" one_by_one
 records "$T/one.rec" 1 300
 sed -i "/^[^	]*[05]0	/s/\$/$(head -c 3000 /dev/zero | tr '\0' x)/" "$T/one.rec"
+before=$(by_work_item)
 check "300 records are stored despite slow daemons" kv load "$T/one.rec"
 check "delivery has waited for a full netlink socket" field_is 0 daemon_stalls -gt 0
 diag "replica 0: $(field 0 daemon_stalls) times"
-check "some messages went to the daemon through the work item" \
-	test "$(field 0 daemon_direct)" -lt "$(field 0 daemon_messages)"
+check "some of the load went to the daemon through the work item" \
+	test "$(by_work_item)" -gt "$before"
 check "all replicas have executed the same batches" agree head 0 1 2 3
 # The check above can pass while a replica still lags, so wait until all replicas have executed the
 # last batch before stopping their daemons.
