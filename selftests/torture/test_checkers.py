@@ -10,13 +10,15 @@ import random
 import signal
 import sys
 import tempfile
+import threading
 import time
 from pathlib import Path
+from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "userspace/python"))
 
 import pbft                                         # noqa: E402
-from torturelib import checkers, expiry, plan, revisions, slowness  # noqa: E402
+from torturelib import checkers, expiry, plan, revisions, slowness, tenant  # noqa: E402
 from torturelib.common import Failure               # noqa: E402
 from torturelib.faulty_client import FaultyClient   # noqa: E402
 from torturelib.injector import ALWAYS              # noqa: E402
@@ -106,6 +108,42 @@ def test_lasting_faults():
         run.monitor.patience = 1
         fails("a primary that stays fails the check of slow proposers", "to be replaced",
               slowness.await_replacement, run.monitor, machines[machines[3].status()["primary"]])
+
+
+def fill_for_deletion(seconds):
+    """Wait for the keys of a large deletion, with transactions that take this much virtual time."""
+    os.chdir(tempfile.mkdtemp(dir=top))
+    episode = plan.Episode((), "invite", 1)
+    run = Run(plan.Plan(1, frozenset({"mvcc", "byzantine"}), (1, 1, 1, 1), (episode,)), None, False,
+              120)
+    client, clock, tick = mock.Mock(), mock.Mock(), threading.Barrier(2)
+    clock.monotonic.return_value = 0
+    client.pbft.txn = lambda *_: [tick.wait() for _ in range(seconds)]
+    client.pbft.range.return_value.count = tenant.BULK_KEYS
+    deletion = run._deletion = tenant.LargeDeletion(client, run.plan)
+
+    def fill():
+        deletion.filling.wait()
+        try:
+            deletion.step()
+        finally:
+            tick.abort()
+
+    def sleep(_):
+        clock.monotonic.return_value += 1
+        with contextlib.suppress(threading.BrokenBarrierError):
+            tick.wait()
+
+    threading.Thread(target=fill, daemon=True).start()
+    with mock.patch("torturelib.monitor.time", clock):
+        with mock.patch.object(run.monitor, "sleep", sleep):
+            run._prepare(episode)
+    return clock.monotonic()
+
+
+def test_slow_fill():
+    ok(fill_for_deletion(6) > 120, "a long fill is no stall while its transactions are answered")
+    fails("a transaction that stalls fails the fill", "no recovery", fill_for_deletion, 130)
 
 
 def test_ledger():
@@ -208,7 +246,7 @@ def test_plans():
 top = os.getcwd()
 for test in (test_plans, test_ledger, test_revisions, test_executed_once, test_lateness,
              test_gateway_views, test_agreed_time, test_wrong_results, test_recovery,
-             test_lasting_faults):
+             test_lasting_faults, test_slow_fill):
     test()
 print(f"1..{len(results)}", flush=True)
 # Exit at once, because workload threads still wait for killed clusters.

@@ -67,6 +67,12 @@ class Monitor:
             self.sleep(interval)
             waited += min(time.monotonic() - began, 2)
 
+    def wait_while_answered(self, what: str, workload: Workload, done: Callable[[], bool]) -> None:
+        """Wait for a finite task of many operations. Each answer restarts the time limit."""
+        while not done():
+            answered = workload.answered
+            self.wait(what, lambda: workload.answered > answered or done())
+
     def progress(self, operations: int) -> None:
         """Wait until each client has received this many more answers."""
         for workload in self.workloads:

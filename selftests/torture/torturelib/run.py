@@ -100,7 +100,8 @@ class Run:
         if self._deletion and episode is self.plan.random("deletion").choice(self.plan.episodes):
             filling = self._deletion.filling
             filling.set()
-            self.monitor.wait("the keys of a large deletion", lambda: not filling.is_set())
+            self.monitor.wait_while_answered("the keys of a large deletion", self._deletion,
+                                             lambda: not filling.is_set())
 
     def _mvcc_workloads(self) -> list[workloads.Workload]:
         watcher = coordination.start_watcher()
@@ -120,10 +121,8 @@ class Run:
         for workload in monitor.workloads:
             workload.stopping.set()
         for workload in monitor.workloads:
-            while workload.is_alive():
-                answered = workload.answered
-                monitor.wait(f"the final reads of {workload.name}",
-                             lambda: workload.answered > answered or not workload.is_alive())
+            monitor.wait_while_answered(f"the final reads of {workload.name}", workload,
+                                        lambda: not workload.is_alive())
         monitor.check()
         self.history.check(Path("history"))
 

@@ -106,6 +106,7 @@ class LargeDeletion(Workload):
         for first in range(0, BULK_KEYS, 128):
             self._pbft.txn([], [pbft.Put(key, "", self._lease)
                                 for key in self._keys[first:first + 128]])
+            self.answered += 1
         self._count = BULK_KEYS
         self._watch = self._pbft.watch(BULK, prefix=True)
 
@@ -124,7 +125,11 @@ class LargeDeletion(Workload):
             self._delete()
         self._check_count()
         with contextlib.suppress(pbft.Compacted):
-            *deletions, put = itertools.islice(self._watch, BULK_KEYS + 1)
+            events = []
+            for event in itertools.islice(self._watch, BULK_KEYS + 1):
+                events.append(event)
+                self.answered += 1
+            *deletions, put = events
             expect("the watch", sorted((e.key, e.type, e.revision) for e in deletions),
                    [(key, "delete", deletions[0].revision) for key in self._keys])
             expect("the watch", put.value, b"again")
