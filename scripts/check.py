@@ -127,7 +127,8 @@ class Check:
         # The tests that exclude others come first, and then the longest, so that at the end many
         # short ones keep all processors busy.
         queue = sorted((test for _, test, _ in due.values()),
-                       key=lambda test: (not test.alone, -steps.cost(test.name).seconds))
+                       key=lambda test: (not test.exclusive, not test.alone,
+                                         -steps.cost(test.name).seconds))
         for run in self.runner.run(queue):
             step, test, key = due[run.test.name]
             result = judge(run)

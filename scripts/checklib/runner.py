@@ -31,6 +31,7 @@ class Test:
     tap: bool = True
     vm: bool = False
     alone: bool = False     # no other test with VMs may run beside it
+    exclusive: bool = False     # no other test at all may run beside it
     final_skips: bool = False   # what it skips depends only on its inputs
     inputs: str = ""    # files that it reads besides those of its step, in the same form
     limit: float = 3600     # seconds after which the test counts as hung
@@ -64,6 +65,8 @@ def available_mb() -> int:
 
 def fits(test: Test, running: list[Test], idle: bool) -> bool:
     """Return whether the test may start beside those that are running."""
+    if running and (test.exclusive or running[0].exclusive):
+        return False
     vms = [other for other in running if other.vm]
     if test.vm and vms and (test.alone or vms[0].alone or len(vms) >= MOST_VM_TESTS or
                             available_mb() < VM_TEST_MB):

@@ -267,7 +267,8 @@ STEPS = [
     Step("torture-kernel", ALL, "two seeds of make torture with kernel replicas",
          each(one("torture-kernel", make("torture-kernel START=1"), vm=True))),
     Step("soak", ALL, "restarts and lost disks with 1 GB, and a small form with kernel replicas",
-         each(one("soak", make("soak"), vm=True),
+         # It leaves processors idle at times, but tests that start then slow it down severalfold.
+         each(Test("soak", ["sh", "-c", make("soak")], exclusive=True),
               one("soak-kernel", make("soak-kernel"), vm=True)), "all", "check etcd archives",
          CODE + "|selftests/soak/"),
     Step("upgrade", ALL, "four VMs upgrade from the first release",

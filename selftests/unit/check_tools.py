@@ -157,6 +157,15 @@ def test_tests_start_beside_sleeping_ones_but_no_vm_beside_a_racing_test():
     assert not fits(racing, [vm], idle=True) and not fits(vm, [racing], idle=True)
 
 
+def test_nothing_runs_beside_the_soak():
+    from checklib.runner import Test, fits
+    from checklib.steps import STEPS
+    soak = next(step for step in STEPS if step.name == "soak").tests()[0]
+    plain = Test("", [])
+    assert fits(soak, [], idle=False)
+    assert not fits(soak, [plain], idle=True) and not fits(plain, [soak], idle=True)
+
+
 def lint(*options, tool="1", files="a.c b.c", **environment):
     """Return the status of a linter that rejects the word bad, and the files that it got."""
     write("seen", "")
