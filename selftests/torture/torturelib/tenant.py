@@ -128,7 +128,8 @@ class LargeDeletion(Workload):
             events = []
             for event in itertools.islice(self._watch, BULK_KEYS + 1):
                 events.append(event)
-                self.answered += 1
+                if len(events) % 128 == 0:      # as many keys as a transaction of _fill() has
+                    self.answered += 1
             *deletions, put = events
             expect("the watch", sorted((e.key, e.type, e.revision) for e in deletions),
                    [(key, "delete", deletions[0].revision) for key in self._keys])
