@@ -68,6 +68,11 @@ change()
 	return 1
 }
 
+# submit_pending FILE: submit a change that cannot take effect, and wait until it is pending. The
+# submission may time out before the change is in the log, or before it has updated cluster.conf.
+submit_pending() { within 120 submitted_and_pending "$1"; }
+submitted_and_pending() { wait_s=1 submit "$1"; members >pending.out && grep -q 'change .* waits for' pending.out; }
+
 # says MESSAGE COMMAND...: succeed if the command fails, and its output or the file out has MESSAGE
 says()
 {

@@ -11,7 +11,6 @@ new_cluster Window=16 CheckpointInterval=8 Timeout=500ms
 found
 for m in 0 1 2 3; do boot $m --genesis --service redis; done
 members >out
-pending() { members | grep -q 'waits for'; }
 
 # waits MACHINE REASON STEP...: submit a change with these steps. Succeed if it stays pending, the
 # machine logs that it is not ready for REASON, and the change can be dropped.
@@ -20,8 +19,7 @@ waits()
 	member=$1 reason=$2
 	shift 2
 	signed risky "$@" || return 1
-	wait_s=1 submit risky
-	within 120 pending && logs "$member" "not ready for epoch 2: $reason" && change drop &&
+	submit_pending risky && logs "$member" "not ready for epoch 2: $reason" && change drop &&
 		[ "$(epoch_of cluster.conf)" = 1 ]
 }
 

@@ -81,7 +81,7 @@ check "no state has differed after the switch" \
 	[ "$(cat log.[0-3] | grep -c 'digest mismatch')" = 0 ]
 check "doctor reports the standby that lacks the new version" \
 	within 120 doctor_has "Replica 4 has version 0"
-signed replace replace 3 4 && wait_s=1 submit replace
+signed replace replace 3 4 && submit_pending replace
 check "the standby that lacks the new version is not ready to vote" \
 	logs 4 "version 2 of the service, which this daemon lacks"
 change drop

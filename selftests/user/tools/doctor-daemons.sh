@@ -81,7 +81,7 @@ check "doctor reports a standby that was never started" \
 	finds 'standby, replica 4 at .* does not answer'
 boot 4 --service redis
 check "doctor reports a standby that runs another service" finds 'Replica 4 runs the service redis'
-signed replace replace 3 4 && wait_s=1 submit replace
+signed replace replace 3 4 && submit_pending replace
 check "doctor reports a change that waits for a standby with another service" \
 	finds 'waited .* for replica 4: the voters run the service kv'
 change drop && change forget 4
