@@ -116,8 +116,7 @@ check "the replica votes after the advised steps" votes 3
 stop 2
 with_fault rmem-max:212992 run 2
 check "doctor notes small socket buffers" finds 0 socket-buffers 'net.core.rmem_max=[0-9]'
-# Another finding may quote the daemon's log, which has the same advice.
-limit=$(sed -n 's/^[a-z]* socket-buffers .*rmem_max=\([0-9]*\).*/\1/p' found)
+limit=$(advised sysctl | sed -n 's/.*rmem_max=\([0-9]*\).*/\1/p')
 check "it advises a higher limit" [ "$limit" -gt 212992 ]
 stop 2
 with_fault "rmem-max:$limit" run 2
