@@ -651,7 +651,7 @@ attribute-sets:
         type: u32
         doc: >-
           Bytes of the cache of reads. It is left out by an instance without read-only, and
-          by an older module, which refuses topics and changed.
+          by the module of 0.1.0a, which refuses topics and changed.
       -
         name: topics
         type: binary
@@ -1352,7 +1352,7 @@ operations:
     -
       name: confirm
       doc: >-
-        The last batch, seq, which was tentative, has committed and is final. An older module
+        The last batch, seq, which was tentative, has committed and is final. The module of 0.1.0
         does not send this.
       attribute-set: main
       event:
