@@ -44,7 +44,7 @@ static void batch(void)
 	}
 	res.count = 0;
 	res.bytes.len = 0;
-	check(pbft_store_apply(st, &head, reqs, count, &res) ?: pbft_store_prehash(st));
+	check(pbft_apply_batch(st, &head, reqs, count, &res) ?: pbft_store_prehash(st));
 }
 
 /* Run one phase of a checkpoint interval, and return its duration in ns. */

@@ -99,7 +99,7 @@ static void agree_on_end(void)
 	ok(safe_seq == 16,
 	   "after the last READY, capacity is reported up to the end of the epoch");
 	pbft_app_undo(app, 7);
-	ok(!pbft_store_members(st) && !pbft_store_epoch_end(st),
+	ok(!pbft_apply_members(st) && !pbft_apply_epoch_end(st),
 	   "undoing the last READY also undoes the end of the epoch");
 	batch(7, MEMBER_CLIENT(3), false);
 }
@@ -114,10 +114,10 @@ static void relay_cannot_read(void)
 	u64 since;
 
 	st = test_store("relay", 0);
-	ok(pbft_store_read(st, &read, &res, &since) == 1,
+	ok(pbft_apply_read(st, &read, &res, &since) == 1,
 	   "without OpenClients the id of a relay may belong to a registered client");
 	st->opts.open_clients = true;
-	ok(!pbft_store_read(st, &read, &res, &since), "with OpenClients, a relay's id cannot read");
+	ok(!pbft_apply_read(st, &read, &res, &since), "with OpenClients, a relay's id cannot read");
 	pbft_store_close(st);
 }
 

@@ -141,9 +141,9 @@ static enum behaviour falsify(const u8 *op, u32 op_len, u8 *result, u32 *len)
 
 /* ---- wrappers that the linker substitutes for pbftd's functions (--wrap) ----------- */
 
-__typeof__(pbft_store_apply) __real_pbft_store_apply, __wrap_pbft_store_apply,
-			     __real_pbft_store_apply_tentative, __wrap_pbft_store_apply_tentative;
-__typeof__(pbft_store_read) __real_pbft_store_read, __wrap_pbft_store_read;
+__typeof__(pbft_apply_batch) __real_pbft_apply_batch, __wrap_pbft_apply_batch,
+			     __real_pbft_apply_tentative, __wrap_pbft_apply_tentative;
+__typeof__(pbft_apply_read) __real_pbft_apply_read, __wrap_pbft_apply_read;
 __typeof__(pbft_waiters_add) __real_pbft_waiters_add, __wrap_pbft_waiters_add;
 __typeof__(pbft_ticker_send) __real_pbft_ticker_send, __wrap_pbft_ticker_send;
 
@@ -158,25 +158,25 @@ static int falsify_batch(int err, const struct pbft_store_req *reqs, u32 count,
 	return err;
 }
 
-int __wrap_pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
+int __wrap_pbft_apply_batch(struct pbft_store *st, const struct pbft_log_head *head,
 			    const struct pbft_store_req *reqs, u32 count,
 			    struct pbft_store_results *res)
 {
-	return falsify_batch(__real_pbft_store_apply(st, head, reqs, count, res), reqs, count, res);
+	return falsify_batch(__real_pbft_apply_batch(st, head, reqs, count, res), reqs, count, res);
 }
 
-int __wrap_pbft_store_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
-				      const struct pbft_store_req *reqs, u32 count,
-				      struct pbft_store_results *res)
+int __wrap_pbft_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
+				const struct pbft_store_req *reqs, u32 count,
+				struct pbft_store_results *res)
 {
-	return falsify_batch(__real_pbft_store_apply_tentative(st, head, reqs, count, res), reqs,
+	return falsify_batch(__real_pbft_apply_tentative(st, head, reqs, count, res), reqs,
 			     count, res);
 }
 
-int __wrap_pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
+int __wrap_pbft_apply_read(struct pbft_store *st, const struct pbft_read *read,
 			   struct pbft_result *res, u64 *since)
 {
-	const int ret = __real_pbft_store_read(st, read, res, since);
+	const int ret = __real_pbft_apply_read(st, read, res, since);
 	const enum behaviour b = ret > 0 ? falsify(read->op, read->op_len, (u8 *)res->data, &res->len) :
 					   FORGE;
 

@@ -77,7 +77,7 @@ static void apply(const struct pbft_store_req *reqs, u32 count)
 
 	results.count = 0;
 	results.bytes.len = 0;
-	must(pbft_store_apply(direct.st, &head, reqs, count, &results));
+	must(pbft_apply_batch(direct.st, &head, reqs, count, &results));
 	direct.largest_batch = max_t(u64, direct.largest_batch, direct.st->apply->budget.batch_work);
 }
 
@@ -176,7 +176,7 @@ static u32 try_read(const struct pbft_read *read, u64 until)
 {
 	struct pbft_read_answer ans = { 0 };
 	struct pbft_result res;
-	const int ret = pbft_store_read(direct.st, read, &res, &ans.since);
+	const int ret = pbft_apply_read(direct.st, read, &res, &ans.since);
 
 	must(min(ret, 0));
 	ans.res = ret && !direct.reads_fail ? &res : NULL;

@@ -247,7 +247,7 @@ static void run(struct outcome *o, u32 world, u32 steps)
 	put_upload(false);
 	while (steps--) {
 		random_operation();
-		if (pbft_store_read(direct.st, &(struct pbft_read){ APP, false, 1, 1, op, w.len }, &res,
+		if (pbft_apply_read(direct.st, &(struct pbft_read){ APP, false, 1, 1, op, w.len }, &res,
 				    &since) > 0)
 			observe(o, res.data, res.len);
 		direct.waiters.wanted.kind = PBFT_WAIT_NONE;

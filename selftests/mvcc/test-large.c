@@ -141,7 +141,7 @@ static u64 unchanged_since(const char *key)
 	struct pbft_result res;
 	u64 since = 0;
 
-	pbft_store_read(direct.st, &read, &res, &since);
+	pbft_apply_read(direct.st, &read, &res, &since);
 	return since;
 }
 

@@ -186,7 +186,7 @@ static void poll_once(struct answer *a, s64 after, u64 batch, const char *key)
 	mvcc_put(&w, after, 8);
 	mvcc_put(&w, batch, 8);
 	mvcc_put_range(&w, TEXT(key), TEXT(""));
-	if (pbft_store_read(direct.st, &(struct pbft_read){ 100, false, 1, 1, op, w.len }, &res, &since))
+	if (pbft_apply_read(direct.st, &(struct pbft_read){ 100, false, 1, 1, op, w.len }, &res, &since))
 		memcpy(a->bytes, res.data, res.len);
 	a->len = res.len;
 	a->waits = direct.waiters.wanted.kind != PBFT_WAIT_NONE;

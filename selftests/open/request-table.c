@@ -13,7 +13,7 @@ static void print_relay_quotas(struct pbft_store *st)
 {
 	struct pbft_open_relay_quotas a;
 
-	if (pbft_store_relay_quotas(st, &a))
+	if (pbft_apply_relay_quotas(st, &a))
 		errx(1, "%s", st->err);
 	printf("refills %llu\n", (unsigned long long)a.refills);
 	for (u32 i = 0; i < PBFT_N_MAX; i++)
@@ -24,15 +24,15 @@ static void print_relay_quotas(struct pbft_store *st)
 
 static void print_requests(struct pbft_store *st)
 {
-	struct pbft_store_open_table b;
+	struct pbft_relayed_table b;
 
-	if (pbft_store_open_table(st, &b))
+	if (pbft_relayed_table(st, &b))
 		errx(1, "%s", st->err);
 	for (u64 n = max(b.table.is.first, b.table.is.next - PBFT_OPEN_KEPT); n < b.table.is.next; n++) {
 		const u8 *id = b.table.id_at(&b.table, n % PBFT_OPEN_KEPT);
 		struct pbft_result res;
 
-		if (pbft_store_open_result(st, n % PBFT_OPEN_KEPT, &res))
+		if (pbft_relayed_result(st, n % PBFT_OPEN_KEPT, &res))
 			errx(1, "%s", st->err);
 		printf("%llu id %02x%02x%02x%02x status %u result ", (unsigned long long)n, id[0], id[1], id[2],
 		       id[3], res.status);

@@ -35,9 +35,9 @@ static void must(int err)
 
 static struct pbft_open_table table(void)
 {
-	struct pbft_store_open_table b;
+	struct pbft_relayed_table b;
 
-	must(pbft_store_open_table(st, &b));
+	must(pbft_relayed_table(st, &b));
 	return b.table;
 }
 
@@ -59,8 +59,8 @@ static u64 apply(u32 client, const void *bytes, u32 len, u32 count)
 	struct pbft_store_results res = { 0 };
 	const u64 before = table().is.next;
 
-	must((tentative ? pbft_store_apply_tentative : pbft_store_apply)(st, &head, reqs, count,
-									 &res));
+	must((tentative ? pbft_apply_tentative : pbft_apply_batch)(st, &head, reqs, count,
+								   &res));
 	pbft_store_results_free(&res);
 	return table().is.next - before;
 }
@@ -325,7 +325,7 @@ static struct pbft_open_relay_quotas relay_quotas(void)
 {
 	struct pbft_open_relay_quotas a;
 
-	must(pbft_store_relay_quotas(st, &a));
+	must(pbft_apply_relay_quotas(st, &a));
 	return a;
 }
 
@@ -418,14 +418,14 @@ static void test_relay_quotas(void)
  */
 static void test_damage(void)
 {
-	struct pbft_store_open_table b;
+	struct pbft_relayed_table b;
 	struct pbft_result res;
 
 	reopen("damaged");
-	ok(!pbft_store_open_result(st, 100, &res) && res.status == PBFT_ST_APP_ERROR,
+	ok(!pbft_relayed_result(st, 100, &res) && res.status == PBFT_ST_APP_ERROR,
 	   "a missing result is read as an error, without stopping the daemon");
 	must(pbft_store_save_reply(st, PBFT_CLIENT_ID_MAX + 4u, 1, PBFT_ST_OK, "short", 5));
-	ok(!pbft_store_open_table(st, &b) && !b.table.is.next,
+	ok(!pbft_relayed_table(st, &b) && !b.table.is.next,
 	   "a damaged request table is read as an empty one");
 }
 

@@ -93,7 +93,7 @@ void test_op_add(struct test_op *op, const char *s)
 
 static int apply(const struct pbft_log_head *head, const struct pbft_store_req *req)
 {
-	int err = test_undo_mode ? pbft_store_apply_tentative(test_db, head, req, 1, &res) : 0;
+	int err = test_undo_mode ? pbft_apply_tentative(test_db, head, req, 1, &res) : 0;
 
 	if (err || test_undo_mode == 2)
 		return err ?: pbft_tentative_suspend(test_db) ?: pbft_tentative_confirm(test_db);
@@ -101,7 +101,7 @@ static int apply(const struct pbft_log_head *head, const struct pbft_store_req *
 		err = pbft_tentative_rollback(test_db);
 	res.count = 0;
 	res.bytes.len = 0;
-	return err ?: pbft_store_apply(test_db, head, req, 1, &res);
+	return err ?: pbft_apply_batch(test_db, head, req, 1, &res);
 }
 
 struct test_result test_run(const void *op, u32 len)
@@ -130,7 +130,7 @@ bool test_read(const void *op, u32 len, struct test_result *out)
 	};
 	struct pbft_result result;
 	u64 since;
-	int ret = pbft_store_read(test_db, &read, &result, &since);
+	int ret = pbft_apply_read(test_db, &read, &result, &since);
 
 	if (ret <= 0)
 		return false;

@@ -141,9 +141,9 @@ int test_apply(struct pbft_store *st, u64 seq, struct pbft_store_results *out)
 
 	head.chain.b[0] = seq;
 	if (seq % 7 == 0)
-		return pbft_store_apply(st, &head, NULL, 0, out);
+		return pbft_apply_batch(st, &head, NULL, 0, out);
 	test_batch(&b, seq - 1 - seq / 7, 10);
-	return pbft_store_apply(st, &head, b.reqs, b.count, out);
+	return pbft_apply_batch(st, &head, b.reqs, b.count, out);
 }
 
 void test_fill(struct pbft_store *st, u64 seq, u32 group)
@@ -182,7 +182,7 @@ void test_fill_large(struct pbft_store *st, u32 from, u32 to, u32 size, u8 versi
 		req.op_len = version ? pbft_kv_put(op, sizeof(op), key, klen, value, size) :
 				       pbft_kv_delete(op, sizeof(op), key, klen);
 		head.chain.b[0] = head.seq;
-		if (pbft_store_apply(st, &head, &req, 1, &res)) {
+		if (pbft_apply_batch(st, &head, &req, 1, &res)) {
 			printf("Bail out! %s\n", st->err);
 			exit(1);
 		}

@@ -6,8 +6,8 @@
 #include "store/page_reader.h"
 
 /* Encode @page of @v or, with @index, its index. The caller frees *@out. Return 0 or -errno. */
-static inline int test_encode(struct pbft_store *st, const struct pbft_view *v, u32 page, bool index,
-			      u8 **out, u64 *len)
+static inline int test_encode(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
+			      bool index, u8 **out, u64 *len)
 {
 	struct buf o = { 0 };
 	struct pbft_leaf_walk w;

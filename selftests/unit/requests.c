@@ -89,8 +89,8 @@ struct pbft_slice rq_run(void)
 
 	results.count = 0;
 	results.bytes.len = 0;
-	rq_must(rq_tentative ? pbft_store_apply_tentative(rq_store, &head, reqs, count, &results) :
-			       pbft_store_apply(rq_store, &head, reqs, count, &results));
+	rq_must(rq_tentative ? pbft_apply_tentative(rq_store, &head, reqs, count, &results) :
+			       pbft_apply_batch(rq_store, &head, reqs, count, &results));
 	rq_cost = results.r[last].cost;
 	while (count)
 		free((void *)reqs[--count].op);
@@ -108,7 +108,7 @@ bool rq_reads(struct pbft_slice op)
 	const struct pbft_read read = { .client = 100, .op = op.data, .op_len = op.len };
 	struct pbft_result res;
 	u64 since;
-	const int ret = pbft_store_read(rq_store, &read, &res, &since);
+	const int ret = pbft_apply_read(rq_store, &read, &res, &since);
 
 	rq_must(min(ret, 0));
 	return ret;

@@ -25,12 +25,12 @@ static int set_rules(struct pbft_store *st, const char *text)
 {
 	pbft_rules_put(st->members.rules);
 	st->members.changed = true;
-	return pbft_rules_parse(&st->members.rules, text, st->err) ?: pbft_store_members_save(st);
+	return pbft_rules_parse(&st->members.rules, text, st->err) ?: pbft_apply_members_save(st);
 }
 
 void test_set_rules(struct pbft_store *st, const char *text)
 {
-	if (pbft_store_members(st) || (!st->members.now && add_membership(st)) ||
+	if (pbft_apply_members(st) || (!st->members.now && add_membership(st)) ||
 	    pbft_store_enable_version(st, PBFT_VERSION_ROLES) || set_rules(st, text)) {
 		printf("Bail out! cannot set the rules: %s\n", st->err);
 		exit(1);

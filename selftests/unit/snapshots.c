@@ -44,7 +44,7 @@ static int apply_large(struct pbft_store *st, const struct pbft_log_head *head)
 	req.op_len = head->seq % 35 ?
 		pbft_kv_put(op, sizeof(op), key, klen, value, LARGE - head->seq * 50) :
 		pbft_kv_delete(op, sizeof(op), key, klen);
-	return pbft_store_apply(st, head, &req, 1, &res);
+	return pbft_apply_batch(st, head, &req, 1, &res);
 }
 
 int apply(struct pbft_store *st)
@@ -59,14 +59,14 @@ int apply(struct pbft_store *st)
 	if (head.seq % 5 == 0)
 		return apply_large(st, &head);
 	if (head.seq % 9 == 1)
-		return pbft_store_apply(st, &head, NULL, 0, &res);
+		return pbft_apply_batch(st, &head, NULL, 0, &res);
 	/*
 	 * Derive the seed from the sequence number without counting the large and the empty batches
 	 * above, so that the clients' request numbers have no gaps.
 	 */
 	test_batch(&b, head.seq - 1 - head.seq / 5 - (head.seq + 8) / 9 +
 		   (head.seq + 35) / 45, 10);
-	return pbft_store_apply(st, &head, b.reqs, b.count, &res);
+	return pbft_apply_batch(st, &head, b.reqs, b.count, &res);
 }
 
 static bool checkpoint(struct pbft_store *st)

@@ -89,48 +89,48 @@ int pbft_apply_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 /* ---- membership (membership.c) ------------------------------------ */
 
 /* Bring st->members up to date. Return 0, or -errno with st->err. */
-int pbft_store_members(struct pbft_store *st);
+int pbft_apply_members(struct pbft_store *st);
 /* Return the last batch of our epoch according to st->members, or 0 if it is not known. */
-u64 pbft_store_epoch_end(const struct pbft_store *st);
+u64 pbft_apply_epoch_end(const struct pbft_store *st);
 /*
  * Return the last batch for which the replica may send LOGGED replies. A LOGGED reply is sent
  * before execution, and promises the client that its request will execute. The limit is therefore
  * at most @safe_seq, the last batch for which the store is sure to have space. It is also capped at
  * the end of the epoch, and at a batch that revokes a client.
  */
-u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq);
+u64 pbft_apply_max_logged_seq(const struct pbft_store *st, u64 safe_seq);
 
 /* ---- execution (batch.c, read.c, skip.c) ----------------------------------- */
 
 /**
- * pbft_store_apply() - execute the batch that leads to @head
+ * pbft_apply_batch() - execute the batch that leads to @head
  * @res: one result is appended for each request
  *
  * A preceding tentative batch becomes final. Nothing is durable before pbft_store_commit(). @count
  * is 0 for a null batch. Return 0; -EINVAL if @head is not the next sequence number; or -EIO,
  * -ENOSPC or -ENOMEM with st->err, after which the store must be closed.
  */
-int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
+int pbft_apply_batch(struct pbft_store *st, const struct pbft_log_head *head,
 		     const struct pbft_store_req *reqs, u32 count,
 		     struct pbft_store_results *res);
 /**
- * pbft_store_apply_tentative() - like pbft_store_apply(), but execute the batch tentatively
+ * pbft_apply_tentative() - like pbft_apply_batch(), but execute the batch tentatively
  *
  * Until the batch is final it is not made durable and enters no digest. Only execution and reads
  * see its effects; all other functions see the state before it.
  */
-int pbft_store_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
-			       const struct pbft_store_req *reqs, u32 count,
-			       struct pbft_store_results *res);
+int pbft_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
+			 const struct pbft_store_req *reqs, u32 count,
+			 struct pbft_store_results *res);
 /**
- * pbft_store_read() - answer a read-only request from the state at st->head
+ * pbft_apply_read() - answer a read-only request from the state at st->head
  * @res: its data is valid until the next call
  * @since: the result is the same in every state from this batch on
  *
  * Only operations that change nothing, and requests for stored results, are answered. Return 1 with
  * an answer, 0 without one, or -errno with st->err.
  */
-int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
+int pbft_apply_read(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_result *res, u64 *since);
 /*
  * Return the hashes of the keys (invalidation tags) that the last read depended on, for the read
@@ -147,7 +147,7 @@ const struct pbft_tags *pbft_recent_changes(struct pbft_store *st);
  * client gets a refusal instead. All replicas must skip the same operations, or their states
  * diverge. Return 0, or -errno with a message in st->err.
  */
-int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number);
+int pbft_apply_skip(struct pbft_store *st, u64 seq, u32 number);
 
 /* ---- checksums of recent operations (op_digest.c) ------------------------- */
 

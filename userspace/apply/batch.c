@@ -13,7 +13,7 @@
 #include "packed.h"
 #include "recent.h"
 #include "store/format.h"
-#include "version.h"
+#include "service_version.h"
 #include "wall_clock.h"
 
 /* ---- the buffer for a batch's results ------------------------------------- */
@@ -140,7 +140,7 @@ static int check_withheld(struct pbft_store *st, const struct pbft_log_head *hea
 /* service_or_skipped() and handler_of() return an enum pbft_handler, or -errno. */
 static int service_or_skipped(struct pbft_store *st, const struct pbft_log_head *head, u32 number)
 {
-	const int ret = pbft_store_skips(st, head->seq, number);
+	const int ret = pbft_apply_skips(st, head->seq, number);
 
 	if (ret)
 		return ret < 0 ? ret : PBFT_HANDLER_SKIPPED;
@@ -152,12 +152,12 @@ static int handler_of(struct pbft_store *st, const struct pbft_log_head *head,
 {
 	int ret;
 
-	if (pbft_store_is_limit_client(st, req->client))
+	if (pbft_apply_is_limit_client(st, req->client))
 		return PBFT_HANDLER_VOTE;
 	if (!pbft_members_serves(&st->members, req->client))
 		return PBFT_HANDLER_REVOKED;
-	if (pbft_store_is_relayed(st, req)) {
-		ret = pbft_store_open_enter(st, head, req, &r->relayed);
+	if (pbft_apply_is_relayed(st, req)) {
+		ret = pbft_relayed_enter(st, head, req, &r->relayed);
 		if (ret)
 			return ret;
 		r->op.open_key = r->relayed.key;
@@ -170,12 +170,12 @@ static int handler_of(struct pbft_store *st, const struct pbft_log_head *head,
 	ret = is_member(st, req->client) ? PBFT_HANDLER_SERVICE : pbft_packed_handler(st, req);
 	if (ret != PBFT_HANDLER_SERVICE)
 		return ret;
-	ret = pbft_store_is_members_op(st, req->op, req->op_len);
+	ret = pbft_apply_is_members_op(st, req->op, req->op_len);
 	if (ret)
 		return ret < 0 ? ret : PBFT_HANDLER_MEMBERS;
 	if (is_member(st, req->client))
 		return PBFT_HANDLER_NONE;
-	if (pbft_store_is_follow(st, req->op, req->op_len))
+	if (pbft_apply_is_follow(st, req->op, req->op_len))
 		return PBFT_HANDLER_FOLLOW;
 	return service_or_skipped(st, head, r->op.number);
 }
@@ -273,7 +273,7 @@ static int execute_req(struct pbft_execution *x, const struct pbft_store_req *re
 		return err;
 	pbft_budget_end(&st->apply->budget);
 	if (r->relayed.entry != PBFT_OPEN_IGNORED) {
-		err = pbft_store_open_save_result(st, r->relayed.slot, &op);
+		err = pbft_relayed_save_result(st, r->relayed.slot, &op);
 		/*
 		 * Send an empty result to the voter that submitted this request for an open
 		 * (unregistered) client. The open client gets the real one from the table of open
@@ -417,7 +417,7 @@ static int set_batch_time(struct pbft_store *st, struct pbft_log_head *head, u32
 	return err;
 }
 
-int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
+int pbft_apply_batch(struct pbft_store *st, const struct pbft_log_head *head,
 		     const struct pbft_store_req *reqs, u32 count,
 		     struct pbft_store_results *res)
 {
@@ -435,17 +435,17 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 	err = load_version(st) ?: set_batch_time(st, &timed, count);
 	if (count)
 		st->apply->time = timed.time;
-	err = err ?: pbft_store_members_batch(st, &timed) ?: pbft_store_limit_load(st) ?:
-	      pbft_store_version_batch(st) ?: execute_batch(st, head, reqs, count, res);
+	err = err ?: pbft_apply_members_batch(st, &timed) ?: pbft_apply_limit_load(st) ?:
+	      pbft_service_version_batch(st) ?: execute_batch(st, head, reqs, count, res);
 	if (!err)
 		st->head = *head;
 	pbft_recent_batch(st);
 	return err;
 }
 
-int pbft_store_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
-			       const struct pbft_store_req *reqs, u32 count,
-			       struct pbft_store_results *res)
+int pbft_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
+			 const struct pbft_store_req *reqs, u32 count,
+			 struct pbft_store_results *res)
 {
 	struct pbft_log_head before;
 	u64 used;
@@ -456,7 +456,7 @@ int pbft_store_apply_tentative(struct pbft_store *st, const struct pbft_log_head
 	before = st->head;
 	used = st->used;
 	pbft_savepoint_begin(st);
-	err = pbft_store_apply(st, head, reqs, count, res);
+	err = pbft_apply_batch(st, head, reqs, count, res);
 	if (err)
 		return err;
 	st->tentative.head = before;
@@ -497,18 +497,18 @@ static bool may_read(const struct pbft_store *st, const struct pbft_read *read)
 	};
 
 	return pbft_members_serves(&st->members, req.client) && !is_member(st, req.client) &&
-	       !pbft_store_is_relayed(st, &req) && !pbft_store_is_limit_client(st, req.client);
+	       !pbft_apply_is_relayed(st, &req) && !pbft_apply_is_limit_client(st, req.client);
 }
 
-int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
+int pbft_apply_execute_read(struct pbft_store *st, const struct pbft_read *read,
 			    struct pbft_store_results *res, u64 *since)
 {
 	struct pbft_op op = {
 		.data = read->op, .len = read->op_len, .client = read->client, .read = true,
 	};
-	const bool follows = pbft_store_is_follow(st, read->op, read->op_len);
+	const bool follows = pbft_apply_is_follow(st, read->op, read->op_len);
 	const bool packed = pbft_packed_check(read->op, read->op_len);
-	int err = pbft_store_members(st);
+	int err = pbft_apply_members(st);
 
 	if (!err && results_reserve(res)) {
 		snprintf(st->err, sizeof(st->err), "out of memory for results");
@@ -522,7 +522,7 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 	if (read->owed)
 		return stored_result(st, read, res);
 	if (!(follows || pbft_service_of(st)->reads) ||
-	    !pbft_epoch_reads(pbft_store_epoch_end(st), st->head.seq) || !may_read(st, read))
+	    !pbft_epoch_reads(pbft_apply_epoch_end(st), st->head.seq) || !may_read(st, read))
 		return 0;
 	op.role = pbft_members_role(&st->members, read->client);
 	if (packed)

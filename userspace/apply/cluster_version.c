@@ -12,12 +12,12 @@ union record {
 	u64 number[sizeof(struct pbft_cluster_version) / sizeof(u64)];
 };
 
-bool pbft_store_excludes_earlier_releases(const struct pbft_store *st)
+bool pbft_apply_excludes_earlier_releases(const struct pbft_store *st)
 {
 	return pbft_service_of(st)->tick || st->summed;
 }
 
-int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v)
+int pbft_apply_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v)
 {
 	union record r;
 	u32 enabled = 0;
@@ -27,7 +27,7 @@ int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_versio
 
 	*v = r.is;
 	/* A restore from a snapshot keeps the enabled version, but not the votes. */
-	v->active = max_t(u64, v->active, enabled ?: pbft_store_excludes_earlier_releases(st));
+	v->active = max_t(u64, v->active, enabled ?: pbft_apply_excludes_earlier_releases(st));
 	return err;
 }
 
@@ -53,11 +53,11 @@ static int enable(struct pbft_store *st, u64 version)
  * for it or for a higher one. A quorum has a correct member, so Byzantine voters cannot raise the
  * version by themselves.
  */
-int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_ballot *b)
+int pbft_apply_cluster_version_offer(struct pbft_op *op, const struct pbft_ballot *b)
 {
 	u64 offering = 0, least = U64_MAX;
 	union record r;
-	const int err = pbft_store_cluster_version(op->st, &r.is);
+	const int err = pbft_apply_cluster_version(op->st, &r.is);
 
 	if (err)
 		return err;

@@ -38,13 +38,13 @@ struct pbft_cluster_version {
  * store has a service with leases or uses state format 2, because releases that know only version 0
  * support neither.
  */
-bool pbft_store_excludes_earlier_releases(const struct pbft_store *st);
+bool pbft_apply_excludes_earlier_releases(const struct pbft_store *st);
 
 /*
  * Read the cluster version, or execute a voter's vote to raise it. Both return 0, or -errno with a
  * message in st->err.
  */
-int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v);
-int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_ballot *b);
+int pbft_apply_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v);
+int pbft_apply_cluster_version_offer(struct pbft_op *op, const struct pbft_ballot *b);
 
 #endif /* PBFT_APPLY_CLUSTER_VERSION_H */

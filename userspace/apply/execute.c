@@ -44,7 +44,7 @@ static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
 	int err;
 
 	pbft_store_op_begin(st, &start);
-	err = op->open_key ? pbft_store_open_execute(op) : s->execute(s, op);
+	err = op->open_key ? pbft_relayed_execute(op) : s->execute(s, op);
 	if (err == PBFT_SERVICE_FAILED || (!err && op->status != PBFT_ST_OK))
 		err = pbft_store_op_rollback(st, &start) ?: err;
 	pbft_store_op_end(st, &start);
@@ -78,11 +78,11 @@ int pbft_execute(struct pbft_store *st, struct pbft_op *op, enum pbft_handler ha
 	case PBFT_HANDLER_SERVICE:
 		return s->refuses || op->open_key ? execute_or_undo(st, op) : s->execute(s, op);
 	case PBFT_HANDLER_MEMBERS:
-		return pbft_store_members_execute(op);
+		return pbft_apply_members_execute(op);
 	case PBFT_HANDLER_VOTE:
 		return pbft_voter_op_execute(op);
 	case PBFT_HANDLER_FOLLOW:
-		return pbft_store_follow_execute(op);
+		return pbft_apply_follow_execute(op);
 	case PBFT_HANDLER_PACKING_QUERY:
 		op->result.len = sizeof(PBFT_PACKED_MAGIC) - 1;
 		memcpy(out, PBFT_PACKED_MAGIC, op->result.len);

@@ -55,24 +55,24 @@ int pbft_execute_planned(struct pbft_execution *x, const struct pbft_planned *p,
  * skip.c: must operation @number of batch @seq be refused, because it would crash the
  * service? Return 1, 0 or -errno.
  */
-int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number);
+int pbft_apply_skips(struct pbft_store *st, u64 seq, u32 number);
 
 /*
- * These functions are in membership.c. pbft_store_members_batch() updates the membership
- * before each batch. pbft_store_is_members_op() returns 1 if @op is a membership operation, 0 if
- * not, or -errno. pbft_store_members_execute() executes a membership operation.
+ * These functions are in membership.c. pbft_apply_members_batch() updates the membership
+ * before each batch. pbft_apply_is_members_op() returns 1 if @op is a membership operation, 0 if
+ * not, or -errno. pbft_apply_members_execute() executes a membership operation.
  */
-int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head);
-int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len);
-int pbft_store_members_execute(struct pbft_op *op);
+int pbft_apply_members_batch(struct pbft_store *st, const struct pbft_log_head *head);
+int pbft_apply_is_members_op(struct pbft_store *st, const void *op, u32 len);
+int pbft_apply_members_execute(struct pbft_op *op);
 /* Write st->members to the state, if it has changed. */
-int pbft_store_members_save(struct pbft_store *st);
+int pbft_apply_members_save(struct pbft_store *st);
 
 /*
  * Execute a read-only request (batch.c). Return 1 with the result in @res, 0 if the request
  * gets no answer, or -errno. The result has been unchanged since batch *@since.
  */
-int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
+int pbft_apply_execute_read(struct pbft_store *st, const struct pbft_read *read,
 			    struct pbft_store_results *res, u64 *since);
 
 #endif /* PBFT_APPLY_EXECUTE_H */

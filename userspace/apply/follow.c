@@ -8,7 +8,7 @@
 
 #define MAGIC_LEN	8
 
-bool pbft_store_is_follow(const struct pbft_store *st, const void *op, u32 len)
+bool pbft_apply_is_follow(const struct pbft_store *st, const void *op, u32 len)
 {
 	return pbft_service_of(st)->publishes && len >= MAGIC_LEN &&
 	       len <= MAGIC_LEN + PBFT_KV_KEY_MAX && !memcmp(op, PBFT_FOLLOW_MAGIC, MAGIC_LEN);
@@ -19,7 +19,7 @@ bool pbft_store_is_follow(const struct pbft_store *st, const void *op, u32 len)
  * Return those after the key that the request names. They are encoded like the result of a LIST,
  * with the prefix removed from the keys.
  */
-int pbft_store_follow_execute(struct pbft_op *op)
+int pbft_apply_follow_execute(struct pbft_op *op)
 {
 	const char *prefix = op->st->service->publishes;
 	const u32 plen = strlen(prefix), flen = plen + op->len - MAGIC_LEN;

@@ -13,7 +13,7 @@ union record {
 
 _Static_assert(sizeof(union record) <= PBFT_STATE_NUMBERS_MAX * sizeof(u64), "the limit is stored as one record");
 
-int pbft_store_limit(struct pbft_store *st, struct pbft_limit *l)
+int pbft_apply_limit(struct pbft_store *st, struct pbft_limit *l)
 {
 	union record r;
 	const int err = pbft_state_get_numbers(st, PBFT_SESSION_LIMIT, 0, sizeof(r), r.number,
@@ -28,10 +28,10 @@ int pbft_store_limit(struct pbft_store *st, struct pbft_limit *l)
 	return err;
 }
 
-int pbft_store_limit_load(struct pbft_store *st)
+int pbft_apply_limit_load(struct pbft_store *st)
 {
 	struct pbft_limit l;
-	const int err = pbft_store_limit(st, &l);
+	const int err = pbft_apply_limit(st, &l);
 
 	st->limit = l.bytes ?: st->limit;
 	st->apply->limit_replicated = l.bytes;
@@ -81,7 +81,7 @@ static void tally(struct pbft_limit *l, const struct pbft_voters *v, u64 seq)
 	}
 }
 
-int pbft_store_limit_execute(struct pbft_op *op, const struct pbft_ballot *b)
+int pbft_apply_limit_execute(struct pbft_op *op, const struct pbft_ballot *b)
 {
 	struct pbft_store *st = op->st;
 	union record r;
@@ -89,7 +89,7 @@ int pbft_store_limit_execute(struct pbft_op *op, const struct pbft_ballot *b)
 
 	if (!b->value)
 		return pbft_vote_refuse(op);
-	err = pbft_store_limit(st, &r.is);
+	err = pbft_apply_limit(st, &r.is);
 	if (err)
 		return err;
 	pbft_ballot_record(b, &r.is.epoch, r.is.vote);

@@ -38,10 +38,10 @@ u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent)
 /* The next three functions return 0, or -errno with a message in st->err. */
 
 /* Get the size limit and the votes on it, as they apply to the next batch. */
-int pbft_store_limit(struct pbft_store *st, struct pbft_limit *l);
+int pbft_apply_limit(struct pbft_store *st, struct pbft_limit *l);
 /* Set st->limit for the next batch, if the state has a limit. */
-int pbft_store_limit_load(struct pbft_store *st);
+int pbft_apply_limit_load(struct pbft_store *st);
 /* Execute a vote for a limit of b->value bytes. */
-int pbft_store_limit_execute(struct pbft_op *op, const struct pbft_ballot *b);
+int pbft_apply_limit_execute(struct pbft_op *op, const struct pbft_ballot *b);
 
 #endif /* PBFT_APPLY_LIMIT_H */

@@ -65,7 +65,7 @@ static int load(struct pbft_store *st)
 	return !err ? 0 : err == -ENOMEM ? no_memory(st) : damaged(st);
 }
 
-int pbft_store_members(struct pbft_store *st)
+int pbft_apply_members(struct pbft_store *st)
 {
 	MDB_val v;
 	int err = get_chunk(st, 1, &v);
@@ -79,7 +79,7 @@ int pbft_store_members(struct pbft_store *st)
 		       load(st);
 }
 
-int pbft_store_members_save(struct pbft_store *st)
+int pbft_apply_members_save(struct pbft_store *st)
 {
 	struct pbft_session s = { .session = 1, .next = 1 };
 	struct pbft_members *m = &st->members;
@@ -104,7 +104,7 @@ int pbft_store_members_save(struct pbft_store *st)
 	return err ?: pbft_store_save_session(st, RECORD, &s, false);
 }
 
-u64 pbft_store_epoch_end(const struct pbft_store *st)
+u64 pbft_apply_epoch_end(const struct pbft_store *st)
 {
 	const struct pbft_members *m = &st->members;
 
@@ -123,19 +123,19 @@ u64 pbft_store_epoch_end(const struct pbft_store *st)
  * There are none while any client has a role, because the core does not know the rules, and would
  * confirm a write that is then refused.
  */
-u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
+u64 pbft_apply_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 {
 	if (st->members.rules && st->members.rules->n_assigned)
 		return 0;
-	return pbft_epoch_logged_limit(pbft_store_epoch_end(st),
+	return pbft_epoch_logged_limit(pbft_apply_epoch_end(st),
 				       min(safe_seq, st->members.first_removed ?: safe_seq));
 }
 
-int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head)
+int pbft_apply_members_batch(struct pbft_store *st, const struct pbft_log_head *head)
 {
-	return pbft_store_members(st) ?:
+	return pbft_apply_members(st) ?:
 	       pbft_members_batch(&st->members, head) == -ENOMEM ? no_memory(st) :
-	       pbft_store_members_save(st);
+	       pbft_apply_members_save(st);
 }
 
 /*
@@ -145,7 +145,7 @@ int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *
  * operation that stores the first membership. All other membership operations then go to the
  * service, which rejects them as older releases do.
  */
-int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len)
+int pbft_apply_is_members_op(struct pbft_store *st, const void *op, u32 len)
 {
 	int ret;
 
@@ -176,7 +176,7 @@ static int check_version(struct pbft_op *op)
 
 	if (m->code != PBFT_MEMBERS_READY)
 		return 0;
-	err = pbft_store_cluster_version(op->st, &v);
+	err = pbft_apply_cluster_version(op->st, &v);
 	if (err || !v.active)
 		return err;
 	if (op->len == len + 1 && ((const u8 *)op->data)[len] >= v.active) {
@@ -224,7 +224,7 @@ static int erase_inherited_results(const struct pbft_op *op)
 	return err;
 }
 
-int pbft_store_members_execute(struct pbft_op *op)
+int pbft_apply_members_execute(struct pbft_op *op)
 {
 	struct pbft_store *st = op->st;
 	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = op->time };
@@ -241,6 +241,6 @@ int pbft_store_members_execute(struct pbft_op *op)
 	op->result.len = len;
 	if (request->code == PBFT_MEMBERS_CHANGE && !result->code &&
 	    st->members.version >= PBFT_VERSION_ROLES)
-		return erase_inherited_results(op) ?: pbft_store_members_save(st);
-	return pbft_store_members_save(st);
+		return erase_inherited_results(op) ?: pbft_apply_members_save(st);
+	return pbft_apply_members_save(st);
 }

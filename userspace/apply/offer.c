@@ -219,7 +219,7 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 
 	if (!r || seq != st->head.seq)
 		return entries;
-	if (r->seq == seq && !r->offers_void && !pbft_store_epoch_end(st)) {
+	if (r->seq == seq && !r->offers_void && !pbft_apply_epoch_end(st)) {
 		r->of_writes.len = compact_entries(r);
 		add_stamp(r, &r->of_writes);
 		entries = (struct pbft_entries){ r->of_writes.bytes, r->of_writes.len };
@@ -264,5 +264,5 @@ struct pbft_entries pbft_offered_read(const struct pbft_store *st)
 {
 	const struct pbft_offers *o = &st->apply->recent->of_read;
 
-	return (struct pbft_entries){ o->bytes, pbft_store_epoch_end(st) ? 0 : o->len };
+	return (struct pbft_entries){ o->bytes, pbft_apply_epoch_end(st) ? 0 : o->len };
 }

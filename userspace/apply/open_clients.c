@@ -63,7 +63,7 @@ _Static_assert(sizeof(union relay_quotas) == (3 + 2 * PBFT_N_MAX) * sizeof(u64),
 /* Return the request id in @slot. The ids of a row that was never written are all zero. */
 static const void *id_at(struct pbft_open_table *table, u32 slot)
 {
-	struct pbft_store_open_table *b = container_of(table, struct pbft_store_open_table, table);
+	struct pbft_relayed_table *b = container_of(table, struct pbft_relayed_table, table);
 	static const u8 none[ROW * PBFT_DIGEST_LEN];
 
 	if (!b->ids || b->row != slot / ROW) {
@@ -79,7 +79,7 @@ static const void *id_at(struct pbft_open_table *table, u32 slot)
 	return b->ids + slot % ROW * PBFT_DIGEST_LEN;
 }
 
-static int put_id(struct pbft_store_open_table *b, u32 slot, const struct pbft_digest *id)
+static int put_id(struct pbft_relayed_table *b, u32 slot, const struct pbft_digest *id)
 {
 	struct pbft_digest row[ROW];
 
@@ -88,20 +88,20 @@ static int put_id(struct pbft_store_open_table *b, u32 slot, const struct pbft_d
 	return b->err ?: pbft_state_put(b->st, IDS, slot / ROW, PBFT_ST_OK, row, sizeof(row));
 }
 
-int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b)
+int pbft_relayed_table(struct pbft_store *st, struct pbft_relayed_table *b)
 {
 	union table_meta f;
 	const int err = pbft_state_get_numbers(st, TABLE_META, 0, sizeof(f), f.number,
 						ARRAY_SIZE(f.number));
 
-	*b = (struct pbft_store_open_table){
+	*b = (struct pbft_relayed_table){
 		.table = { &pbft_open_rule, st->opts.cluster, f.is, id_at },
 		.seq = f.seq, .time = f.time, .before = f.before, .st = st,
 	};
 	return err;
 }
 
-static int put_table_meta(struct pbft_store_open_table *b, const struct pbft_log_head *head,
+static int put_table_meta(struct pbft_relayed_table *b, const struct pbft_log_head *head,
 			  u64 before)
 {
 	const union table_meta f = {
@@ -111,7 +111,7 @@ static int put_table_meta(struct pbft_store_open_table *b, const struct pbft_log
 	return pbft_state_put_numbers(b->st, TABLE_META, 0, f.number, ARRAY_SIZE(f.number));
 }
 
-int pbft_store_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a)
+int pbft_apply_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a)
 {
 	union relay_quotas u;
 	const int err = pbft_state_get_numbers(st, TABLE_META, 1, sizeof(u64), u.number,
@@ -131,7 +131,7 @@ static int put_relay_quotas(struct pbft_store *st, const struct pbft_open_relay_
 	return a->refills ? pbft_state_put_numbers(st, TABLE_META, 1, u.number, count) : 0;
 }
 
-int pbft_store_open_result(struct pbft_store *st, u32 slot, struct pbft_result *res)
+int pbft_relayed_result(struct pbft_store *st, u32 slot, struct pbft_result *res)
 {
 	const int err = pbft_state_get(st, RESULTS + slot / ROW, slot % ROW, 0,
 					PBFT_OPEN_RESULT_MAX, res);
@@ -143,7 +143,7 @@ int pbft_store_open_result(struct pbft_store *st, u32 slot, struct pbft_result *
 	return 0;
 }
 
-int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pbft_op *op)
+int pbft_relayed_save_result(struct pbft_store *st, u32 slot, const struct pbft_op *op)
 {
 	return pbft_state_put(st, RESULTS + slot / ROW, slot % ROW, op->status, op->result.out,
 			       op->result.len);
@@ -158,7 +158,7 @@ int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pb
  * operation's format. A correct voter's request is recognized in both cases, so the setting can be
  * turned on at one replica after another.
  */
-bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req)
+bool pbft_apply_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req)
 {
 	return pbft_is_relay(req->client) &&
 	       (pbft_is_open_op(req->op, req->op_len) ||
@@ -189,14 +189,14 @@ static bool check_relay_quota(const struct pbft_store *st, struct pbft_open_rela
 				req->op_len);
 }
 
-int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *head,
-			  const struct pbft_store_req *req, struct pbft_relayed *r)
+int pbft_relayed_enter(struct pbft_store *st, const struct pbft_log_head *head,
+		       const struct pbft_store_req *req, struct pbft_relayed *r)
 {
 	const struct pbft_open_request *inner = req->op;
 	struct pbft_open_relay_quotas a;
-	struct pbft_store_open_table b;
+	struct pbft_relayed_table b;
 	struct pbft_digest id;
-	int err = pbft_store_open_table(st, &b) ?: pbft_store_relay_quotas(st, &a);
+	int err = pbft_relayed_table(st, &b) ?: pbft_apply_relay_quotas(st, &a);
 	const u64 before = b.table.is.next;
 
 	if (err)
@@ -222,7 +222,7 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
  * Execute an operation of an open (unregistered) client. Such clients may fill only half of the
  * store, so that the rest stays free for registered ones.
  */
-int pbft_store_open_execute(struct pbft_op *op)
+int pbft_relayed_execute(struct pbft_op *op)
 {
 	struct pbft_store *st = op->st;
 	const struct pbft_service_ops *s = pbft_service_of(st);

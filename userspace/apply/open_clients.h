@@ -13,7 +13,7 @@
  * A handle on the table of open (unregistered) clients' recent requests. It is valid until the next
  * write to the state.
  */
-struct pbft_store_open_table {
+struct pbft_relayed_table {
 	struct pbft_open_table table;
 	/*
 	 * The last batch that had an unregistered client's request, and the timestamp of that
@@ -28,13 +28,13 @@ struct pbft_store_open_table {
 	int err;		/* the error of table.id_at(), if any */
 };
 
-int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b);
+int pbft_relayed_table(struct pbft_store *st, struct pbft_relayed_table *b);
 /*
  * Read how many requests of open clients each voter may still submit (relay) on their behalf. The
  * stored quotas may date from an earlier epoch.
  */
-int pbft_store_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a);
-int pbft_store_open_result(struct pbft_store *st, u32 slot, struct pbft_result *res);
+int pbft_apply_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a);
+int pbft_relayed_result(struct pbft_store *st, u32 slot, struct pbft_result *res);
 
 /*
  * A request that a voter has submitted on behalf of an open (unregistered) client, and its slot in
@@ -47,16 +47,16 @@ struct pbft_relayed {
 	const u8 *key;
 };
 
-bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req);
-int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *head,
-			  const struct pbft_store_req *req, struct pbft_relayed *r);
+bool pbft_apply_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req);
+int pbft_relayed_enter(struct pbft_store *st, const struct pbft_log_head *head,
+		       const struct pbft_store_req *req, struct pbft_relayed *r);
 /*
  * Execute @op, an operation of an open (unregistered) client, with lower limits on the sizes of the
  * store and the result. The caller rolls back a refused operation.
  */
-int pbft_store_open_execute(struct pbft_op *op);
+int pbft_relayed_execute(struct pbft_op *op);
 /* Store the result of @op in its @slot of the request table. Call this in execution order. */
-int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pbft_op *op);
+int pbft_relayed_save_result(struct pbft_store *st, u32 slot, const struct pbft_op *op);
 
 /*
  * Execute a key-value operation of an open (unregistered) client, confined to the keys under that

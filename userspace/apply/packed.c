@@ -30,7 +30,7 @@ int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
 		handler = PBFT_HANDLER_PACKING_QUERY;
 	else
 		return PBFT_HANDLER_SERVICE;
-	err = pbft_store_cluster_version(st, &v);
+	err = pbft_apply_cluster_version(st, &v);
 	if (err)
 		return err;
 	if (v.active)

@@ -148,7 +148,7 @@ u64 pbft_recent_any(const struct pbft_store *st)
 	return mark_read(st->apply->recent, ANY);
 }
 
-int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
+int pbft_apply_read(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_result *res, u64 *from)
 {
 	int ret = pbft_recent_start(st);
@@ -165,7 +165,7 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 	st->apply->read_result.count = 0;
 	st->apply->read_result.bytes.len = 0;
 	ret = pbft_wcache_enforce_limit(st) ?:
-		      pbft_store_execute_read(st, read, &st->apply->read_result, from);
+		      pbft_apply_execute_read(st, read, &st->apply->read_result, from);
 	if (ret <= 0) {
 		r->read_tags.count = 0;
 		return ret;
@@ -187,5 +187,5 @@ const struct pbft_tags *pbft_recent_read_tags(const struct pbft_store *st)
 {
 	const struct pbft_tags *tags = &st->apply->recent->read_tags;
 
-	return tags->count && !pbft_store_epoch_end(st) ? tags : NULL;
+	return tags->count && !pbft_apply_epoch_end(st) ? tags : NULL;
 }

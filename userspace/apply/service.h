@@ -139,7 +139,7 @@ void pbft_op_wait_for_batch(struct pbft_op *op);
 
 /* ---- reading and waiting for the records that a service publishes (follow.c) ------ */
 
-bool pbft_store_is_follow(const struct pbft_store *st, const void *op, u32 len);
-int pbft_store_follow_execute(struct pbft_op *op);
+bool pbft_apply_is_follow(const struct pbft_store *st, const void *op, u32 len);
+int pbft_apply_follow_execute(struct pbft_op *op);
 
 #endif /* PBFT_APPLY_SERVICE_H */

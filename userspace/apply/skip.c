@@ -60,7 +60,7 @@ static bool is_listed(const struct pbft_store *st, u64 seq, u32 number)
 	return false;
 }
 
-int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
+int pbft_apply_skip(struct pbft_store *st, u64 seq, u32 number)
 {
 	struct pbft_apply *a = st->apply;
 	int err = load(st);
@@ -80,7 +80,7 @@ int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
 	       pbft_store_commit(st);
 }
 
-int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number)
+int pbft_apply_skips(struct pbft_store *st, u64 seq, u32 number)
 {
 	int err = load(st);
 

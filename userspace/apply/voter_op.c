@@ -8,7 +8,7 @@
  * an earlier release may have registered an ordinary client under such an id. That client keeps the
  * id, and its operations are not treated as votes.
  */
-bool pbft_store_is_limit_client(const struct pbft_store *st, u32 client)
+bool pbft_apply_is_limit_client(const struct pbft_store *st, u32 client)
 {
 	if (!pbft_is_limit_id(client))
 		return false;

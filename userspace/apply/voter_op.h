@@ -26,7 +26,7 @@ static inline int pbft_vote_refuse(struct pbft_op *op)
 	return 0;
 }
 
-bool pbft_store_is_limit_client(const struct pbft_store *st, u32 client);
+bool pbft_apply_is_limit_client(const struct pbft_store *st, u32 client);
 /* Execute an operation of such a client. Return 0, or -errno with a message in st->err. */
 int pbft_voter_op_execute(struct pbft_op *op);
 /* Enter @b in @vote[], the voters' last votes, which were cast in *@epoch. */

@@ -3,7 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "apply/version.h"
+#include "apply/service_version.h"
 #include "daemon.h"
 #include "pbftd/backend/control.h"
 #include "pbftd/membership/failure_vote.h"
@@ -84,7 +84,7 @@ static int skip_operations(struct daemon *d)
 	u32 i;
 
 	for (i = 0; !rc && i < d->o->n_skip; i++)
-		rc = pbft_store_skip(d->store, d->o->skip[i].seq, d->o->skip[i].number);
+		rc = pbft_apply_skip(d->store, d->o->skip[i].seq, d->o->skip[i].number);
 	return pbft_daemon_error(d, rc, d->store->err);
 }
 
@@ -121,7 +121,7 @@ static int start_services(struct daemon *d)
 static int check_version(struct daemon *d)
 {
 	const u64 now = clock_ns(CLOCK_REALTIME), time = d->store->head.time;
-	const int rc = d->store->head.seq ? pbft_store_version_select(d->store) : 0;
+	const int rc = d->store->head.seq ? pbft_service_version_select(d->store) : 0;
 
 	if (!rc || (rc == -EINVAL && max(now, time) - min(now, time) > 30 * NSEC_PER_SEC))
 		return 0;

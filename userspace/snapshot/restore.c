@@ -309,7 +309,7 @@ static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 }
 
 /*
- * In the record of the service's versions (apply/version.h), keep only the first number, which is
+ * In the record of the service's versions (apply/service_version.h), keep only the first number, which is
  * the active version. Clear the other numbers, because they refer to the old cluster's log and
  * voters.
  */

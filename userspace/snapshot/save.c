@@ -19,7 +19,7 @@
 
 struct writer {
 	struct pbft_store *st;
-	struct pbft_view view;
+	struct pbft_store_view view;
 	struct pbft_mapping map;
 	const struct pbft_snap_file *f;
 	struct pbft_snap_sum *sum;
@@ -130,7 +130,7 @@ static int put_pairs(struct writer *w)
 
 	if (rc)
 		return store_failed(w, pbft_store_fail(w->st, "read the records", rc));
-	old = pbft_view_next_change(&w->view, PBFT_TABLE_KV, &at);
+	old = pbft_store_view_next_change(&w->view, PBFT_TABLE_KV, &at);
 	rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT);
 	while (!err && (!rc || (rc == MDB_NOTFOUND && old))) {
 		const u32 klen = old ? le16_to_cpu(old->klen) : 0;
@@ -142,7 +142,7 @@ static int put_pairs(struct writer *w)
 		else if (!old->absent)
 			err = put_pair(w, old->key, klen, old->key + klen, le32_to_cpu(old->vlen));
 		if (order <= 0)
-			old = pbft_view_next_change(&w->view, PBFT_TABLE_KV, &at);
+			old = pbft_store_view_next_change(&w->view, PBFT_TABLE_KV, &at);
 		if (order >= 0)
 			rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT);
 	}
@@ -204,7 +204,8 @@ static int describe(struct writer *w, const struct pbft_snapshot *from, struct p
 	int rc = pbft_store_begin(st) ?: pbft_store_check_complete(st);
 
 	*info = (struct pbft_snap_info){ .saved = clock_ns(CLOCK_REALTIME) };
-	w->view = from ? from->view : (struct pbft_view){ .txn = st->txn, .summed = st->summed };
+	w->view = from ? from->view :
+			 (struct pbft_store_view){ .txn = st->txn, .summed = st->summed };
 	info->summed = w->view.summed;
 	rc = rc ?: pbft_store_load_head(st, &w->view, &info->head, NULL) ?:
 	     pbft_store_identity(st, &info->cluster, &info->epoch) ?:

@@ -217,7 +217,7 @@ static int verify_changes(struct pbft_store *st, const struct pbft_snapshot *old
 			b->page[i] = *pbft_sums_get(st, i);
 			__set_bit(i, good);
 		}
-	while (!err && (r = pbft_view_next_change(&old->view, PBFT_TABLE_KV, &at)))
+	while (!err && (r = pbft_store_view_next_change(&old->view, PBFT_TABLE_KV, &at)))
 		err = roll_back(st, b, r, good);
 	for (u32 i = 0; i < PBFT_TREE_SPACE_PAGES; i++) {
 		pbft_summed_node(&b->page[i], i, &node);

@@ -171,7 +171,7 @@ int pbft_store_root(struct pbft_store *st, struct pbft_digest *root)
 
 void pbft_snapshot_close(struct pbft_snapshot *s)
 {
-	pbft_view_close(&s->view);
+	pbft_store_view_close(&s->view);
 	free(s);
 }
 

@@ -29,7 +29,8 @@
  * Get the cluster version whose rules the state in @view follows, or 0 if it is below
  * PBFT_VERSION_UNANIMOUS. With @view NULL, this is the state that execution sees.
  */
-int pbft_store_enabled_version(struct pbft_store *st, const struct pbft_view *view, u32 *version);
+int pbft_store_enabled_version(struct pbft_store *st, const struct pbft_store_view *view,
+			       u32 *version);
 int pbft_store_enable_version(struct pbft_store *st, u32 version);
 /* Remove the version from the front of a state's service @name. Return it, or 0 if there is none. */
 u32 pbft_strip_version(MDB_val *name);

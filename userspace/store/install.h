@@ -12,7 +12,7 @@ struct pbft_install {
 	DECLARE_BITMAP(pages, PBFT_TREE_PAGES);	/* the pages to replace with staged ones */
 	DECLARE_BITMAP(patched, PBFT_TREE_PAGES);	/* the pages to patch after that */
 	/* A read-only view of the old state and of the fetched pages that wait to be installed. */
-	struct pbft_view before;
+	struct pbft_store_view before;
 	u64 old_bytes;		/* bytes of LMDB leaf pages that the old state occupies */
 	u64 records, bytes;	/* how much the open transaction has written */
 	/* The old state's digest uses homomorphic hashes (state format 2). */

@@ -214,7 +214,7 @@ int pbft_key_log_changes(struct pbft_store *st, const struct pbft_snapshot *s, u
 	for (size_t i = 0; !err && i < n; i++) {
 		if (i && !by_key(&key[i - 1], &key[i]))
 			continue;
-		err = pbft_view_get(st, &s->view, st->kv, key[i].mv_data, key[i].mv_size, &v);
+		err = pbft_store_view_get(st, &s->view, st->kv, key[i].mv_data, key[i].mv_size, &v);
 		if (!err || err == -ENOENT)
 			err = pbft_changes_add(st, out, PBFT_TABLE_KV, &key[i], err ? NULL : &v);
 		if (out->len > pbft_changes_max(&s->tree.page[page]))

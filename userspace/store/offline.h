@@ -35,8 +35,8 @@ int pbft_store_stored_name(struct pbft_store *st, char name[PBFT_SERVICE_NAME_MA
  * Return the next record of @table, in key order, that has changed since the snapshot @v, with its
  * value in that snapshot, or NULL at the end. Set the iterator *@at to 0 before the first call.
  */
-const struct pbft_undo_rec *pbft_view_next_change(const struct pbft_view *v, enum pbft_table table,
-						  u32 *at);
+const struct pbft_undo_rec *pbft_store_view_next_change(const struct pbft_store_view *v,
+							enum pbft_table table, u32 *at);
 
 /*
  * The address range of LMDB's file mapping. The caller zero-initializes this struct, and

@@ -250,13 +250,13 @@ static int check_identity(struct pbft_store *st)
 	return pbft_store_check_name(st, named);
 }
 
-int pbft_store_load_head(struct pbft_store *st, const struct pbft_view *v,
+int pbft_store_load_head(struct pbft_store *st, const struct pbft_store_view *v,
 			 struct pbft_log_head *head, unsigned long *dirty)
 {
 	const struct head_rec *rec;
 	MDB_val val;
 	u32 i;
-	int err = pbft_view_get(st, v, st->meta, "head", 4, &val);
+	int err = pbft_store_view_get(st, v, st->meta, "head", 4, &val);
 
 	if (err && err != -ENOENT)
 		return err;
@@ -272,7 +272,7 @@ int pbft_store_load_head(struct pbft_store *st, const struct pbft_view *v,
 	return 0;
 }
 
-int pbft_store_load_tree(struct pbft_store *st, const struct pbft_view *v,
+int pbft_store_load_tree(struct pbft_store *st, const struct pbft_store_view *v,
 			 struct pbft_tree *tree)
 {
 	struct pbft_tree_child c[PBFT_TREE_FANOUT];
@@ -283,7 +283,7 @@ int pbft_store_load_tree(struct pbft_store *st, const struct pbft_view *v,
 
 	for (mid = 0; mid < PBFT_TREE_MIDS; mid++) {
 		pbft_be16(key, mid);
-		err = pbft_view_get(st, v, st->tree_db, key, 2, &val);
+		err = pbft_store_view_get(st, v, st->tree_db, key, 2, &val);
 		if (err && err != -ENOENT)
 			return err;
 		if (err || val.mv_size != sizeof(c))
@@ -481,7 +481,7 @@ static int load(struct pbft_store *st)
 		err = write_run(st, false) ?: pbft_store_commit(st);
 	}
 	if (!err)
-		return st->opts.no_snapshots ? 0 : pbft_snapshots_restore(st);
+		return st->opts.no_snapshots ? 0 : pbft_snapshots_rebuild(st);
 
 abort:
 	pbft_store_abort(st);

@@ -110,7 +110,7 @@ static bool step_to(MDB_cursor *cur, u8 key[5], bool first, MDB_val *val)
 
 /* Reads the stored replies of one client, in ascending order of their request timestamps t. */
 struct replies {
-	const struct pbft_view *view;
+	const struct pbft_store_view *view;
 	u32 client, loaded;
 	/*
 	 * A cursor that steps from one reply to the next. If it is NULL, each reply is looked up
@@ -128,7 +128,7 @@ static int load_reply(struct pbft_store *st, struct replies *r, u64 t,
 
 	pbft_reply_key(key, r->client, t);
 	if (!r->cur || !step_to(r->cur, key, !r->loaded++, &val))
-		err = pbft_view_get(st, r->view, st->reply, key, sizeof(key), &val);
+		err = pbft_store_view_get(st, r->view, st->reply, key, sizeof(key), &val);
 	if (err && err != -ENOENT)
 		return err;
 	*rec = val.mv_data;
@@ -142,11 +142,11 @@ static int load_reply(struct pbft_store *st, struct replies *r, u64 t,
 	return 0;
 }
 
-static int load_session(struct pbft_store *st, const struct pbft_view *v, const u8 *key,
+static int load_session(struct pbft_store *st, const struct pbft_store_view *v, const u8 *key,
 			struct pbft_session_rec *rec)
 {
 	MDB_val val;
-	int err = pbft_view_get(st, v, st->session, key, 4, &val);
+	int err = pbft_store_view_get(st, v, st->session, key, 4, &val);
 
 	if (err && err != -ENOENT)
 		return err;
@@ -158,7 +158,7 @@ static int load_session(struct pbft_store *st, const struct pbft_view *v, const 
 	return 0;
 }
 
-static int sum_session(struct pbft_store *st, const struct pbft_view *v, const u8 *key,
+static int sum_session(struct pbft_store *st, const struct pbft_store_view *v, const u8 *key,
 		       struct session_sum *s)
 {
 	struct replies r = { .view = v, .client = pbft_be32_get(key) };
@@ -185,10 +185,10 @@ static int sum_session(struct pbft_store *st, const struct pbft_view *v, const u
 	return err;
 }
 
-static int load_value(struct pbft_store *st, const struct pbft_view *v, const u8 *key, u32 klen,
-		      MDB_val *val)
+static int load_value(struct pbft_store *st, const struct pbft_store_view *v, const u8 *key,
+		      u32 klen, MDB_val *val)
 {
-	const int err = pbft_view_get(st, v, st->kv, key, klen, val);
+	const int err = pbft_store_view_get(st, v, st->kv, key, klen, val);
 
 	if (err == -ENOENT)
 		return pbft_store_damaged(st, "a key in the index has no value");
@@ -197,7 +197,7 @@ static int load_value(struct pbft_store *st, const struct pbft_view *v, const u8
 	return err;
 }
 
-static int sum_entry(struct pbft_store *st, const struct pbft_view *v,
+static int sum_entry(struct pbft_store *st, const struct pbft_store_view *v,
 		     const struct pbft_leaf_walk *w, struct pbft_page_sum *sum)
 {
 	const u8 *key = (const u8 *)w->key.mv_data + 2;
@@ -233,7 +233,7 @@ static int sum_entry(struct pbft_store *st, const struct pbft_view *v,
  * Compute the Merkle tree node of @page as the view @v sees it. If @summed, compute it as in state
  * format 2, from a homomorphic hash (sums.h), even if @v has format 1.
  */
-static int compute(struct pbft_store *st, const struct pbft_view *v, u32 page, bool summed,
+static int compute(struct pbft_store *st, const struct pbft_store_view *v, u32 page, bool summed,
 		   struct pbft_tree_node *out)
 {
 	struct pbft_leaf_walk w;
@@ -256,7 +256,7 @@ static int compute(struct pbft_store *st, const struct pbft_view *v, u32 page, b
 	return ret;
 }
 
-int pbft_page_compute(struct pbft_store *st, const struct pbft_view *v, u32 page,
+int pbft_page_compute(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
 		      struct pbft_tree_node *out)
 {
 	return compute(st, v, page, v ? v->summed : st->summed, out);
@@ -283,7 +283,7 @@ int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *ou
 
 /* ---- encoding --------------------------------------------------------------- */
 
-static int encode_kv(struct pbft_store *st, const struct pbft_view *v, const u8 *key,
+static int encode_kv(struct pbft_store *st, const struct pbft_store_view *v, const u8 *key,
 		     u32 klen, struct buf *o)
 {
 	MDB_val val;
@@ -291,7 +291,7 @@ static int encode_kv(struct pbft_store *st, const struct pbft_view *v, const u8 
 	return load_value(st, v, key, klen, &val) ?: buf_add_string(o, val.mv_data, val.mv_size);
 }
 
-static int encode_session(struct pbft_store *st, const struct pbft_view *v,
+static int encode_session(struct pbft_store *st, const struct pbft_store_view *v,
 			  const u8 *key, struct buf *o)
 {
 	struct replies r = { .view = v, .client = pbft_be32_get(key) };
@@ -312,7 +312,7 @@ static int encode_session(struct pbft_store *st, const struct pbft_view *v,
 	return err;
 }
 
-int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_view *v,
+int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_store_view *v,
 			   const struct pbft_leaf_walk *w, bool index, struct buf *o)
 {
 	const u8 *key = (const u8 *)w->key.mv_data + 2, *bytes;
@@ -332,7 +332,7 @@ int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_view *v,
 	return buf_add(o, bytes, len);
 }
 
-int pbft_page_entry_len(struct pbft_store *st, const struct pbft_view *v,
+int pbft_page_entry_len(struct pbft_store *st, const struct pbft_store_view *v,
 			const struct pbft_leaf_walk *w, bool index, u64 *len)
 {
 	const u8 *key = (const u8 *)w->key.mv_data + 2;

@@ -10,8 +10,8 @@ void pbft_page_open_encoded(struct pbft_page_reader *r, u32 page, const void *da
 	pbft_page_read_init(&r->encoded, data, len);
 }
 
-int pbft_page_open(struct pbft_page_reader *r, struct pbft_store *st, const struct pbft_view *v,
-		   u32 page)
+int pbft_page_open(struct pbft_page_reader *r, struct pbft_store *st,
+		   const struct pbft_store_view *v, u32 page)
 {
 	int err;
 

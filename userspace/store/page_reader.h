@@ -17,7 +17,7 @@ struct pbft_page_reader {
 	struct pbft_page_entry prev;
 	/* The other fields are for a page in the database. @st is NULL for an encoded page. */
 	struct pbft_store *st;
-	const struct pbft_view *view;
+	const struct pbft_store_view *view;
 	struct pbft_leaf_walk walk;
 	struct buf entry;
 };
@@ -32,8 +32,8 @@ static inline void pbft_page_read_init(struct pbft_kv_reader *r, const void *dat
 /* Read the untrusted encoding @data of @page. */
 void pbft_page_open_encoded(struct pbft_page_reader *r, u32 page, const void *data, u64 len);
 /* Read @page as the view @v sees it. Return 0 or -errno; pbft_page_close() is safe either way. */
-int pbft_page_open(struct pbft_page_reader *r, struct pbft_store *st, const struct pbft_view *v,
-		   u32 page);
+int pbft_page_open(struct pbft_page_reader *r, struct pbft_store *st,
+		   const struct pbft_store_view *v, u32 page);
 /* Advance r->at. Return 1, 0 at the end, -EBADMSG for a malformed entry, or another -errno. */
 int pbft_page_read(struct pbft_page_reader *r);
 void pbft_page_close(struct pbft_page_reader *r);
@@ -49,9 +49,9 @@ static inline const u8 *pbft_entry_bytes(const struct pbft_page_entry *e, u64 *l
  * Append to @o the current entry of @w, as the page's encoding has it or, with @index, as its index
  * has it. pbft_page_entry_len() only computes that length. Both return 0 or -errno (page.c).
  */
-int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_view *v,
+int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_store_view *v,
 			   const struct pbft_leaf_walk *w, bool index, struct buf *o);
-int pbft_page_entry_len(struct pbft_store *st, const struct pbft_view *v,
+int pbft_page_entry_len(struct pbft_store *st, const struct pbft_store_view *v,
 			const struct pbft_leaf_walk *w, bool index, u64 *len);
 
 /*

@@ -5,7 +5,7 @@
 
 #include "state.h"
 
-/* ---- snapshots that survive a restart (undo.c, snapshot_restore.c) ---------- */
+/* ---- snapshots that survive a restart (undo.c, snapshot_rebuild.c) ---------- */
 
 /* An undo record has the contents of a record before one change. */
 struct pbft_undo_rec {
@@ -69,23 +69,23 @@ void pbft_undo_ended(struct pbft_store *st, bool committed);
  * At startup, rebuild the previous process's snapshots from the undo log. It is not an error if
  * some cannot be rebuilt; st->lost then has the reason.
  */
-int pbft_snapshots_restore(struct pbft_store *st);
-void pbft_view_close(struct pbft_view *v);
-int pbft_view_get(struct pbft_store *st, const struct pbft_view *v, MDB_dbi dbi,
-		  const void *key, size_t klen, MDB_val *val);
+int pbft_snapshots_rebuild(struct pbft_store *st);
+void pbft_store_view_close(struct pbft_store_view *v);
+int pbft_store_view_get(struct pbft_store *st, const struct pbft_store_view *v, MDB_dbi dbi,
+			const void *key, size_t klen, MDB_val *val);
 
 /* An iterator over the entries (leaves) that the index table st->leaf has for one page. */
 struct pbft_leaf_walk {
 	MDB_val key, val;	/* the current entry; its key begins with the page number */
 	MDB_cursor *cur;
-	struct pbft_view view;
+	struct pbft_store_view view;
 	u32 page, at;		/* @at: index of the next undo record in view.past */
 	u8 prefix[2];
 	enum { PBFT_WALK_FIRST, PBFT_WALK_NEXT, PBFT_WALK_AT, PBFT_WALK_END } state;
 	MDB_val ckey, cval;	/* the record at the cursor @cur; at first, the key to seek */
 };
 
-int pbft_walk_start(struct pbft_store *st, const struct pbft_view *v, u32 page,
+int pbft_walk_start(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
 		    struct pbft_leaf_walk *w);
 struct pbft_leaf_key;
 /* Let a new walk begin at @key, which must stay valid until the first entry is read. */
@@ -310,9 +310,9 @@ int pbft_store_write_tree(struct pbft_store *st, u32 mid);
  * Set @head to the last executed batch of the state that @v shows. Unless @dirty is NULL, mark in
  * that bitmap the pages whose stored digests are out of date.
  */
-int pbft_store_load_head(struct pbft_store *st, const struct pbft_view *v,
+int pbft_store_load_head(struct pbft_store *st, const struct pbft_store_view *v,
 			 struct pbft_log_head *head, unsigned long *dirty);
-int pbft_store_load_tree(struct pbft_store *st, const struct pbft_view *v,
+int pbft_store_load_tree(struct pbft_store *st, const struct pbft_store_view *v,
 			 struct pbft_tree *tree);
 enum pbft_table pbft_store_table(const struct pbft_store *st, MDB_dbi dbi,
 				 const void *key, size_t klen);

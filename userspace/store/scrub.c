@@ -52,7 +52,7 @@ bool pbft_scrub_tree(const struct pbft_snapshot *s)
 
 /* ---- one page --------------------------------------------------------------------- */
 
-static int check_bytes(struct pbft_store *st, const struct pbft_view *v, u32 page,
+static int check_bytes(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
 		       const struct pbft_tree_node *want, u64 *bytes)
 {
 	struct pbft_page_sum sum = { 0 };
@@ -65,7 +65,7 @@ static int check_bytes(struct pbft_store *st, const struct pbft_view *v, u32 pag
 	return err;
 }
 
-static int check_digests(struct pbft_store *st, const struct pbft_view *v, u32 page,
+static int check_digests(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
 			 const struct pbft_tree_node *want)
 {
 	struct pbft_tree_node node;
@@ -108,7 +108,7 @@ static int record_damage(struct pbft_store *st, int err, enum pbft_scrub_damage 
 	return 0;
 }
 
-int pbft_scrub_entries(struct pbft_store *st, const struct pbft_view *v, u32 page,
+int pbft_scrub_entries(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
 		       const struct pbft_tree_node *want, u64 *bytes)
 {
 	int bad = 0;
@@ -154,7 +154,7 @@ static u32 entry_page(const struct pbft_store *st, enum pbft_scrub_table table, 
  * Does the page index in @txn list the entry @key? Return 1, 0 or -errno.
  *
  * After a restart, @txn may see a later state than the snapshot that is being checked
- * (snapshot_restore.c). That does no harm, because the index must list every entry in any state.
+ * (snapshot_rebuild.c). That does no harm, because the index must list every entry in any state.
  */
 static int is_indexed(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table table,
 		      const u8 *key, u32 klen)
@@ -336,7 +336,7 @@ static int open_state(struct pbft_scrub_pass *p)
 	      pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
 	      pbft_store_load_tree(st, NULL, &st->tree);
 	st->summed = pbft_tree_summed(&st->tree);
-	p->state.view = (struct pbft_view){ .txn = st->txn, .summed = st->summed };
+	p->state.view = (struct pbft_store_view){ .txn = st->txn, .summed = st->summed };
 	return err;
 }
 

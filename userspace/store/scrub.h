@@ -22,7 +22,7 @@ enum pbft_scrub_damage {
 static inline int pbft_scrub_get(struct pbft_store *st, const struct pbft_snapshot *s,
 				 MDB_dbi dbi, const void *key, size_t klen, MDB_val *val)
 {
-	return pbft_view_get(st, &s->view, dbi, key, klen, val);
+	return pbft_store_view_get(st, &s->view, dbi, key, klen, val);
 }
 
 /*
@@ -40,7 +40,7 @@ bool pbft_scrub_tree(const struct pbft_snapshot *s);
  * Check the entries of @page against the digest @want, reading them from the view @v (NULL: the
  * open transaction). Unlike pbft_scrub_page(), this ignores the page digest stored in the database.
  */
-int pbft_scrub_entries(struct pbft_store *st, const struct pbft_view *v, u32 page,
+int pbft_scrub_entries(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
 		       const struct pbft_tree_node *want, u64 *bytes);
 /*
  * Check @page of the snapshot @s for damage. Return 0, a mask of enum pbft_scrub_damage, or -ENOMEM

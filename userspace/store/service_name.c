@@ -90,7 +90,8 @@ u32 pbft_strip_version(MDB_val *name)
 	return version;
 }
 
-static int load_mark(struct pbft_store *st, const struct pbft_view *view, MDB_val *name, u32 *version)
+static int load_mark(struct pbft_store *st, const struct pbft_store_view *view, MDB_val *name,
+		     u32 *version)
 {
 	const size_t head = sizeof(struct pbft_reply_rec);
 	MDB_val v;
@@ -98,14 +99,15 @@ static int load_mark(struct pbft_store *st, const struct pbft_view *view, MDB_va
 	int err;
 
 	pbft_reply_key(key, MARK, 1);
-	err = pbft_view_get(st, view, st->reply, key, sizeof(key), &v);
+	err = pbft_store_view_get(st, view, st->reply, key, sizeof(key), &v);
 	*name = err || v.mv_size < head ? (MDB_val){ 2, "kv" } :
 					  (MDB_val){ v.mv_size - head, (char *)v.mv_data + head };
 	*version = pbft_strip_version(name);
 	return err == -ENOENT ? 0 : err;
 }
 
-int pbft_store_enabled_version(struct pbft_store *st, const struct pbft_view *view, u32 *version)
+int pbft_store_enabled_version(struct pbft_store *st, const struct pbft_store_view *view,
+			       u32 *version)
 {
 	MDB_val name;
 

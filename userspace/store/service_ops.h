@@ -52,7 +52,7 @@ struct pbft_history {
 
 struct pbft_service_ops {
 	const char *name;	/* 1 to 15 of a-z, 0-9 and '-' */
-	bool has_versions;	/* the service is upgraded separately from pbftd: apply/version.h */
+	bool has_versions;	/* it is upgraded apart from pbftd: apply/service_version.h */
 	u32 version;		/* 0: the service declares no version */
 	/*
 	 * The service may refuse an operation (PBFT_ST_APP_ERROR) after it has already written, so

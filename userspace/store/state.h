@@ -90,7 +90,7 @@ struct pbft_voters;
  * A read-only view of the state. If @past is NULL, it shows what @txn sees. Otherwise it shows an
  * earlier state: what @txn sees, rolled back by the undo records in @past from number @since on.
  */
-struct pbft_view {
+struct pbft_store_view {
 	MDB_txn *txn;
 	struct pbft_undo_index *past;
 	u32 since;
@@ -101,7 +101,7 @@ struct pbft_view {
 /* A snapshot of the state after batch @seq, kept alive by an LMDB read transaction. */
 struct pbft_snapshot {
 	u64 seq;
-	struct pbft_view view;
+	struct pbft_store_view view;
 	struct pbft_tree tree;
 	u64 asked_at;		/* when a peer last fetched a part of this snapshot; 0: never */
 };
@@ -234,7 +234,7 @@ struct pbft_store {
 	/* The state of execution (apply/apply.h), and its destructor. NULL if nothing is executed. */
 	struct pbft_apply *apply;
 	void (*free_apply)(struct pbft_apply *apply);
-	/* The membership, as of the last batch or pbft_store_members(). */
+	/* The membership, as of the last batch or pbft_apply_members(). */
 	struct pbft_members members;
 	bool staged[PBFT_TREE_PAGES];
 	struct pbft_tree_node stage_node[PBFT_TREE_PAGES];

@@ -216,7 +216,7 @@ int pbft_page_prefill(struct pbft_store *st, u32 page,
 		      u8 *buf, void (*missing)(void *arg, u64 off, u64 len),
 		      void *arg);
 /* Compute the digest and sizes of @page by reading all its entries. */
-int pbft_page_compute(struct pbft_store *st, const struct pbft_view *v, u32 page,
+int pbft_page_compute(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
 		      struct pbft_tree_node *out);
 /*
  * Compute the Merkle tree node of a changed page. This takes constant time in state format 2, where

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Writes the undo log, from which snapshot_restore.c rebuilds the snapshots of checkpoints after a
+ * Writes the undo log, from which snapshot_rebuild.c rebuilds the snapshots of checkpoints after a
  * restart. The snapshots themselves are LMDB read transactions, which end with the process.
  *
  * The undo log is an LMDB table. For each snapshot it has the root digest, followed by the previous

@@ -101,7 +101,7 @@ int db_apply(struct pbft_store *st, const struct pbft_store_req *req, u32 count)
 
 	head.seq++;
 	head.time += count;
-	err = pbft_store_apply(st, &head, req, count, &res);
+	err = pbft_apply_batch(st, &head, req, count, &res);
 	if (!err)
 		fuzz_check(res.count == count, "%u results for %u requests", res.count, count);
 	pbft_store_results_free(&res);

@@ -31,7 +31,7 @@ struct pbft_store *db_open(const struct fuzz_db *db);
 
 struct pbft_store_opts db_options(const struct fuzz_db *db, bool check, bool read_only);
 
-/* Apply the next batch and discard its results. Return what pbft_store_apply() returns. */
+/* Apply the next batch and discard its results. Return what pbft_apply_batch() returns. */
 int db_apply(struct pbft_store *st, const struct pbft_store_req *req, u32 count);
 /* Apply the same batch that db_make() uses for sequence number @seq. */
 int db_apply_usual(struct pbft_store *st, u64 seq);

@@ -143,7 +143,7 @@ static int use(struct fuzz_in *in, struct pbft_store *st)
 	return err ?: pbft_store_checkpoint(st, &root);
 }
 
-static void encode_pages(struct pbft_store *st, const struct pbft_view *v)
+static void encode_pages(struct pbft_store *st, const struct pbft_store_view *v)
 {
 	struct pbft_tree_node node;
 	u8 *data;

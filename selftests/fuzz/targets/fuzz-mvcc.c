@@ -85,7 +85,7 @@ static int try_read(const struct pbft_store_req *req, struct pbft_result *res)
 	const struct pbft_read read = { req->client, false, 1, 1, req->op, req->op_len };
 	const u64 used = st->used;
 	u64 since;
-	const int ret = pbft_store_read(st, &read, res, &since);
+	const int ret = pbft_apply_read(st, &read, res, &since);
 
 	fuzz_check(ret >= 0, "%s", st->err);
 	fuzz_check(st->used == used && (!ret || res->len <= PBFT_OP_MAX), "a read misbehaves");
@@ -108,7 +108,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 		reqs[i] = take_request(&in, &ticks, &ops);
 	answered = try_read(&reqs[0], &read);
 	is_poll = reqs[0].op_len > 1 && ((const u8 *)reqs[0].op)[1] == MVCC_OP_EVENTS;
-	fuzz_check(!pbft_store_apply_tentative(st, &head, reqs, count, &res), "%s", st->err);
+	fuzz_check(!pbft_apply_tentative(st, &head, reqs, count, &res), "%s", st->err);
 	fuzz_check(!answered || is_poll || (read.len == res.r[0].len &&
 					    !memcmp(read.data, res.bytes.data, read.len)),
 		   "a read differs from the ordered operation");

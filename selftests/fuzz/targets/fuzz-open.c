@@ -94,7 +94,7 @@ static struct pbft_open_relay_quotas relay_quotas(void)
 {
 	struct pbft_open_relay_quotas a;
 
-	fuzz_check(!pbft_store_relay_quotas(st, &a), "%s", st->err);
+	fuzz_check(!pbft_apply_relay_quotas(st, &a), "%s", st->err);
 	return a;
 }
 
@@ -195,7 +195,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 		exchanges[i] = usual;
 		reqs[i] = relayed(&in, &exchanges[i].r, 2 + i);
 	}
-	fuzz_check(!pbft_store_apply_tentative(st, &head, reqs, count, &res), "%s", st->err);
+	fuzz_check(!pbft_apply_tentative(st, &head, reqs, count, &res), "%s", st->err);
 	check_relay_quotas(reqs, count, st->apply->open_requests - looked_at);
 	after = others();
 	fuzz_check(pbft_digest_eq(&before, &after), "an open client has changed a key of others");

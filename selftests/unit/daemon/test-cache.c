@@ -285,7 +285,7 @@ static void read_store(struct pbft_read read, struct pbft_digest *digest, u64 *s
 {
 	struct pbft_result res;
 
-	if (pbft_store_read(st, &read, &res, since) != 1)
+	if (pbft_apply_read(st, &read, &res, since) != 1)
 		abort();
 	pbft_result_digest(digest, res.status, res.data, res.len);
 }
@@ -517,9 +517,9 @@ static void test_installed(void)
 	struct pbft_result res;
 	u64 before, after;
 
-	pbft_store_read(st, &read, &res, &before);
+	pbft_apply_read(st, &read, &res, &before);
 	st->installs++;
-	pbft_store_read(st, &read, &res, &after);
+	pbft_apply_read(st, &read, &res, &after);
 	ok(before < st->head.seq && after == st->head.seq && !pbft_recent_changes(st),
 	   "a state that is installed at the same batch counts as a change of every key");
 }

@@ -19,7 +19,7 @@ static void begin(const char *name)
 	st->apply->execute_vote = pbft_vote_execute;
 }
 
-static int offer_by(typeof(pbft_store_apply) apply, u32 voter, u64 version)
+static int offer_by(typeof(pbft_apply_batch) apply, u32 voter, u64 version)
 {
 	const struct pbft_voter_op op = { PBFT_CLUSTER_VERSION_MAGIC, cpu_to_le64(version) };
 	const struct pbft_log_head head = { .seq = st->head.seq + 1 };
@@ -38,7 +38,7 @@ static int offer(u64 who, u64 version)
 	int err = 0;
 
 	for_each_replica(voter, who)
-		err = err ?: offer_by(pbft_store_apply, voter, version);
+		err = err ?: offer_by(pbft_apply_batch, voter, version);
 	return err;
 }
 
@@ -47,7 +47,7 @@ static bool has(u64 active, u32 enabled)
 	struct pbft_cluster_version v;
 	u32 version;
 
-	return !pbft_store_cluster_version(st, &v) && !pbft_store_enabled_version(st, NULL, &version) &&
+	return !pbft_apply_cluster_version(st, &v) && !pbft_store_enabled_version(st, NULL, &version) &&
 	       v.active == active && version == enabled;
 }
 
@@ -71,7 +71,7 @@ static void voting(void)
 	offer(0x4, 3);
 	ok(has(3, 0), "the votes of an earlier epoch do not count");
 	offer(0x3, 3);
-	offer_by(pbft_store_apply_tentative, 3, 1000);
+	offer_by(pbft_apply_tentative, 3, 1000);
 	ok(has(3, 3), "the last voter enables the lowest version that was voted for");
 	ok(!pbft_tentative_rollback(st) && has(3, 0), "a rollback of its vote disables the version");
 	offer(0x8, 3);
@@ -100,7 +100,7 @@ static void membership_change(void)
 	begin("change");
 	offer(0x7, 3);
 	st->members.next = &next;
-	pbft_store_cluster_version_offer(&(struct pbft_op){ .st = st }, &b);
+	pbft_apply_cluster_version_offer(&(struct pbft_op){ .st = st }, &b);
 	st->members.next = NULL;
 	ok(has(3, 0), "no version is enabled while a change may bring an older voter");
 	offer(0x1, 3);

@@ -33,7 +33,7 @@ static u8 execute(u32 client, const void *op, u32 len, bool tentative)
 	u8 status;
 
 	st->limit = LOCAL;
-	if ((tentative ? pbft_store_apply_tentative : pbft_store_apply)(st, &head, &req, 1, &res))
+	if ((tentative ? pbft_apply_tentative : pbft_apply_batch)(st, &head, &req, 1, &res))
 		abort();
 	status = res.r[0].status;
 	pbft_store_results_free(&res);
@@ -43,7 +43,7 @@ static u8 execute(u32 client, const void *op, u32 len, bool tentative)
 static u64 limit(void)
 {
 	st->limit = LOCAL;
-	if (pbft_store_limit_load(st))
+	if (pbft_apply_limit_load(st))
 		abort();
 	return st->limit;
 }

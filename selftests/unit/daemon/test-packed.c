@@ -30,7 +30,7 @@ static u8 request(u32 client, u64 session, const void *op, u32 len)
 
 	res.count = 0;
 	res.bytes.len = 0;
-	if (pbft_store_apply(st, &head, &req, 1, &res))
+	if (pbft_apply_batch(st, &head, &req, 1, &res))
 		abort();
 	return res.r[0].status;
 }
@@ -215,7 +215,7 @@ static void beyond_window(void)
 	for (u32 i = 0; i < ARRAY_SIZE(reqs); i++)
 		reqs[i] = (struct pbft_store_req){ CLIENT, head.seq, i + 1, &packed, packed_len };
 	res.count = 0;
-	ok(!pbft_store_apply(st, &head, reqs, ARRAY_SIZE(reqs), &res) &&
+	ok(!pbft_apply_batch(st, &head, reqs, ARRAY_SIZE(reqs), &res) &&
 	   res.r[1].status == PBFT_ST_OK && res.r[2].status == PBFT_ST_APP_ERROR,
 	   "a client cannot pack more than its window into a batch");
 }
@@ -245,7 +245,7 @@ static void scans_after_deletions(void)
 	add(pbft_kv_list(next_op(), 64, "k", 1, "", 0, 1));
 	add(pbft_kv_list(next_op(), 64, "k", 1, "", 0, 1));
 	read.op_len = packed_len;
-	ok(st->cache.count > 4096 && pbft_store_read(st, &read, &r, &since) == 1 &&
+	ok(st->cache.count > 4096 && pbft_apply_read(st, &read, &r, &since) == 1 &&
 	   st->cache.count < 4096,
 	   "a packed READ with scans flushes deleted keys from the write cache");
 }
@@ -265,10 +265,10 @@ static void reads(void)
 	add(pbft_kv_echo(next_op(), 64, 0, LARGE));
 	add(pbft_kv_get(next_op(), 64, "a", 1));
 	read.op_len = packed_len;
-	pbft_store_read(st, &read, &r, &since);
+	pbft_apply_read(st, &read, &r, &since);
 	execute(CLIENT, op, pbft_kv_put(op, sizeof(op), "a", 1, "2", 1));
 	written = st->head.seq;
-	ok(!has_key("by a read") && pbft_store_read(st, &read, &r, &since) == 1 &&
+	ok(!has_key("by a read") && pbft_apply_read(st, &read, &r, &since) == 1 &&
 	   is(entry(r.data, 0), PBFT_ST_OK, 1, 7) && is(entry(r.data, 1), PBFT_PACKED_ALONE, 1, 0) &&
 	   is(entry(r.data, 4), PBFT_PACKED_ALONE, 2, 0),
 	   "a packed READ leaves out writes, and results that do not fit");

@@ -126,7 +126,7 @@ static void checkpoint(void)
 
 static void link_up(void)
 {
-	static const struct pbft_schedule s = { .n = 4, .f = 1 };
+	static const struct pbft_recovery_schedule s = { .n = 4, .f = 1 };
 	u32 i;
 
 	pbft_recovery_destroy(rec);
@@ -325,7 +325,7 @@ static void test_earlier_run(void)
 	copy = me->snapshots[0];
 	do {
 		entry(me->kv, skip++, 0, &k, &v);
-	} while (pbft_view_get(me, &copy->view, me->kv, k.mv_data, k.mv_size, &same) ||
+	} while (pbft_store_view_get(me, &copy->view, me->kv, k.mv_data, k.mv_size, &same) ||
 		 same.mv_data != v.mv_data);
 	flip(v.mv_data);
 	ok(run() && ended_with(1, 1),
@@ -482,7 +482,7 @@ static bool set(struct pbft_store *st, const MDB_val *k, u8 fill)
 	req.op_len = pbft_kv_put(op, sizeof(op), k->mv_data, k->mv_size, value,
 				 sizeof(value));
 	head.chain.b[0] = head.seq;
-	done = !pbft_store_apply(st, &head, &req, 1, &res);
+	done = !pbft_apply_batch(st, &head, &req, 1, &res);
 	pbft_store_results_free(&res);
 	return done;
 }
@@ -637,15 +637,15 @@ static void test_peers(void)
 
 static bool never_more(u32 n, u32 f, u64 interval)
 {
-	struct pbft_schedule s = { .interval = interval, .n = n, .f = f };
-	u32 groups = pbft_schedule_groups(&s), turns[64] = { 0 };
-	u64 slot, first = pbft_schedule_slot(&s, 1700000000000000000ull);
+	struct pbft_recovery_schedule s = { .interval = interval, .n = n, .f = f };
+	u32 groups = pbft_recovery_groups(&s), turns[64] = { 0 };
+	u64 slot, first = pbft_recovery_slot(&s, 1700000000000000000ull);
 
 	for (slot = first; slot < first + groups; slot++) {
 		u32 at_it = 0;
 
 		for (s.self = 0; s.self < n; s.self++)
-			if (pbft_schedule_owns_slot(&s, slot)) {
+			if (pbft_recovery_owns_slot(&s, slot)) {
 				at_it++;
 				turns[s.self]++;
 			}
@@ -689,7 +689,7 @@ static void idle(u64 ns, u64 wall)
 
 static void test_schedule(void)
 {
-	const struct pbft_schedule s = { 40000 * MS, 4, 1, 2 };
+	const struct pbft_recovery_schedule s = { 40000 * MS, 4, 1, 2 };
 	/* The start of a 40 s recovery period, in which each replica has a slot of 10 s. */
 	const u64 t = 4000000 * MS;
 
@@ -733,7 +733,7 @@ static void test_schedule(void)
 
 static void test_idle(void)
 {
-	const struct pbft_schedule s = { 40000 * MS, 4, 1, 2 };
+	const struct pbft_recovery_schedule s = { 40000 * MS, 4, 1, 2 };
 	const u64 t = 8000000 * MS;
 
 	begin("the schedule, without requests");

@@ -24,7 +24,7 @@ static u64 execute(u64 proposed, u32 client, const void *op, u32 len)
 	struct pbft_store_results res = { 0 };
 
 	st->apply->proposed_time = proposed;
-	if (pbft_store_apply(st, &head, &req, 1, &res))
+	if (pbft_apply_batch(st, &head, &req, 1, &res))
 		abort();
 	pbft_store_results_free(&res);
 	return st->apply->time;

@@ -302,14 +302,14 @@ static int verdict(const struct buf *changes, u32 len)
 /* Append a change that sets a key of @page to the value that it has. */
 static void add_unchanged(struct buf *changes, u32 page)
 {
-	const struct pbft_view *view = &st->snapshots[st->n_snapshots - 1]->view;
+	const struct pbft_store_view *view = &st->snapshots[st->n_snapshots - 1]->view;
 	struct pbft_leaf_walk w;
 	MDB_val key, value;
 
 	pbft_walk_start(st, view, page, &w);
 	pbft_walk_next(st, &w);
 	key = (MDB_val){ w.key.mv_size - 2, (u8 *)w.key.mv_data + 2 };
-	pbft_view_get(st, view, st->kv, key.mv_data, key.mv_size, &value);
+	pbft_store_view_get(st, view, st->kv, key.mv_data, key.mv_size, &value);
 	pbft_changes_add(st, changes, PBFT_TABLE_KV, &key, &value);
 	pbft_walk_end(&w);
 }

@@ -197,7 +197,7 @@ static void fill_page(struct pbft_store *st, u32 count, u32 stride, u32 size, u8
 
 		memset(value, i + version, size);
 		req.op_len = pbft_kv_put(op, sizeof(op), &keys[i], sizeof(*keys), value, size);
-		err = pbft_store_apply(st, &head, &req, 1, &res) ?:
+		err = pbft_apply_batch(st, &head, &req, 1, &res) ?:
 		      head.seq % 256 ? 0 : pbft_store_commit(st);
 		res.bytes.len = 0;
 		res.count = 0;

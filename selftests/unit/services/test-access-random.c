@@ -154,7 +154,7 @@ static struct pbft_slice random_result(void)
 	sent = lrand48() % 3 ? encoded() : rq_packed(encoded(), 2);
 	read.op = sent.data;
 	read.op_len = sent.len;
-	if (lrand48() % 2 && pbft_store_read(rq_store, &read, &res, &since) == 1)
+	if (lrand48() % 2 && pbft_apply_read(rq_store, &read, &res, &since) == 1)
 		return (struct pbft_slice){ res.data, res.len };
 	return rq_call(read.client, sent);
 }

@@ -58,7 +58,7 @@ static struct pbft_slice ask(u32 client, struct pbft_slice op)
 	const struct pbft_read_answer ans = { .seq = rq_store->head.seq, .res = &res };
 	struct pbft_entries entries;
 
-	rq_must(pbft_store_read(rq_store, &read, &res, &since) != 1);
+	rq_must(pbft_apply_read(rq_store, &read, &res, &since) != 1);
 	entries = pbft_offered_read(rq_store);
 	if (pbft_recent_read_tags(rq_store))
 		pbft_cache_insert(cache, &read, &ans, pbft_recent_read_tags(rq_store));
@@ -142,7 +142,7 @@ static void test_secret_tags(void)
 static void test_changes(void)
 {
 	open_with_rules("kv");
-	ok(!pbft_store_max_logged_seq(rq_store, 9), "no write is confirmed before its role is checked");
+	ok(!pbft_apply_max_logged_seq(rq_store, 9), "no write is confirmed before its role is checked");
 	ask(101, get("a"));
 	rq_add(100, change("assign 101 b"));
 	ok(!denied(rq_call(101, get("a"))), "a change of the rules does not affect its own batch");

@@ -21,7 +21,7 @@ static void put(struct pbft_store *st, const char *key, const char *value)
 
 	req.op_len = value ? pbft_kv_put(op, sizeof(op), key, strlen(key), value, strlen(value)) :
 			     pbft_kv_delete(op, sizeof(op), key, strlen(key));
-	if (pbft_store_apply(st, &head, &req, 1, &res))
+	if (pbft_apply_batch(st, &head, &req, 1, &res))
 		diag("%s", st->err);
 	pbft_store_results_free(&res);
 }

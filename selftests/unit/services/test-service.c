@@ -56,8 +56,8 @@ static int batch(bool tentative, const char *const *ops, u32 count)
 		reqs[i] = (struct pbft_store_req){ 100 + i, head.seq, 1, ops[i], strlen(ops[i]) };
 	res.count = 0;
 	res.bytes.len = 0;
-	return (tentative ? pbft_store_apply_tentative : pbft_store_apply)(st, &head, reqs, count,
-									   &res);
+	return (tentative ? pbft_apply_tentative : pbft_apply_batch)(st, &head, reqs, count,
+								     &res);
 }
 
 static bool result_is(u32 i, u8 status, const char *want)
@@ -263,7 +263,7 @@ static void test_skip(void)
 		ok(false, "%s", err);
 		return;
 	}
-	ok(!pbft_store_skip(st, seq, 3) && !pbft_store_skip(st, seq, 3) && !batch(true, ops, 4) &&
+	ok(!pbft_apply_skip(st, seq, 3) && !pbft_apply_skip(st, seq, 3) && !batch(true, ops, 4) &&
 	   result_is(0, 0, "") && result_is(1, 3, "") && result_is(2, 3, "the operation was skipped") &&
 	   result_is(3, 0, "") && !pbft_tentative_confirm(st) && !pbft_store_root(st, &root),
 	   "a skipped operation is refused, and the rest of its batch executes");

@@ -32,7 +32,7 @@ static u8 run(u32 client, u64 session, u64 t, const u8 *op, int len,
 
 	res.count = 0;
 	res.bytes.len = 0;
-	if (pbft_store_apply(one, &head, &req, 1, &res) || res.count != 1) {
+	if (pbft_apply_batch(one, &head, &req, 1, &res) || res.count != 1) {
 		diag("%s", one->err);
 		return 255;
 	}
@@ -121,7 +121,7 @@ static void test_sessions(void)
 	{
 		struct pbft_log_head far = { .seq = st->head.seq + 2 };
 
-		ok(pbft_store_apply(st, &far, NULL, 0, &res) == -EINVAL,
+		ok(pbft_apply_batch(st, &far, NULL, 0, &res) == -EINVAL,
 		   "a batch that skips a sequence number is refused");
 	}
 	pbft_store_close(one);
@@ -130,14 +130,14 @@ static void test_sessions(void)
 /* ---- unordered reads --------------------------------------------------------------- */
 
 /*
- * Execute @op as an unordered read. Return the result of pbft_store_read(), which fills in @r and
+ * Execute @op as an unordered read. Return the result of pbft_apply_read(), which fills in @r and
  * @since.
  */
 static int read_op(const u8 *op, int len, struct pbft_result *r, u64 *since)
 {
 	struct pbft_read read = { .client = 100, .session = 1, .t = 1, .op = op, .op_len = len };
 
-	return pbft_store_read(one, &read, r, since);
+	return pbft_apply_read(one, &read, r, since);
 }
 
 static void test_reads(void)
@@ -176,15 +176,15 @@ static void test_reads(void)
 	ok(read_op(op, pbft_kv_get(op, 512, "b", 1), &r, &since) == 1 &&
 	   is(r.status, r.data, r.len, "\0\1\0\0\0x", 6) && one->head.seq == head,
 	   "writes that are sent as unordered reads change nothing");
-	ok(pbft_store_read(one, &owed, &r, &since) == 1 &&
+	ok(pbft_apply_read(one, &owed, &r, &since) == 1 &&
 	   is(r.status, r.data, r.len, "\0", 1),
 	   "a lookup returns the stored result of an executed request");
 	owed.t = 6;
-	ok(!pbft_store_read(one, &owed, &r, &since),
+	ok(!pbft_apply_read(one, &owed, &r, &since),
 	   "a lookup finds no result for a request that was not executed");
 	owed.session = 2;
 	owed.t = 1;
-	ok(!pbft_store_read(one, &owed, &r, &since),
+	ok(!pbft_apply_read(one, &owed, &r, &since),
 	   "a lookup finds no result for a future session");
 	ok(!pbft_store_commit(one) && !pbft_store_verify(one), "the database verifies");
 	pbft_store_close(one);
@@ -287,10 +287,10 @@ static void test_one_by_one(void)
 		for (i = 0; i < n; i++)
 			random_request(&c, &reqs[i], ops[i]);
 		all.bytes.len = all.count = each.bytes.len = each.count = 0;
-		same = !pbft_store_apply(whole, &head, reqs, n, &all);
+		same = !pbft_apply_batch(whole, &head, reqs, n, &all);
 		for (i = 0; same && i < n; i++) {
 			head.seq = single->head.seq + 1;
-			same = !pbft_store_apply(single, &head, &reqs[i], 1, &each) &&
+			same = !pbft_apply_batch(single, &head, &reqs[i], 1, &each) &&
 			       each.r[i].status == all.r[i].status && each.r[i].len == all.r[i].len;
 		}
 		same = same && all.bytes.len == each.bytes.len && (!all.bytes.len || !memcmp(all.bytes.data, each.bytes.data, all.bytes.len));

@@ -73,7 +73,7 @@ static int try_batch(struct run *l, u64 seq, bool right)
 			b.reqs[i].session += !pick(20);
 		}
 	}
-	return pbft_store_apply_tentative(l->st, &head, b.reqs, b.count, &l->res);
+	return pbft_apply_tentative(l->st, &head, b.reqs, b.count, &l->res);
 }
 
 static bool same_results(const struct pbft_store_results *a,
@@ -105,7 +105,7 @@ static void read_something(struct run *l)
 	struct pbft_result res;
 	u64 since = 0;
 
-	expect(l, pbft_store_read(l->st, &read, &res, &since) >= 0 &&
+	expect(l, pbft_apply_read(l->st, &read, &res, &since) >= 0 &&
 	       since <= l->st->head.seq, "a read is answered");
 }
 

@@ -52,7 +52,7 @@ static void apply(u64 time)
 	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = time };
 	struct pbft_store_results res = { 0 };
 
-	must(pbft_store_apply(st, &head, reqs, count, &res));
+	must(pbft_apply_batch(st, &head, reqs, count, &res));
 	for (u32 i = 0; i < count; i++) {
 		answer(res.r[i].status, RESULT_BYTES(res) + res.r[i].off, res.r[i].len);
 		free((void *)reqs[i].op);
@@ -66,7 +66,7 @@ static void read_unordered(const struct command *c, const void *op)
 	const struct pbft_read read = { .client = c->client, .session = 1, .op = op, .op_len = c->len };
 	struct pbft_result res;
 	u64 since;
-	const int ret = pbft_store_read(st, &read, &res, &since);
+	const int ret = pbft_apply_read(st, &read, &res, &since);
 
 	must(ret);
 	if (ret)

@@ -266,7 +266,7 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 		pbft_trace_start(&app->trace, now_ns(), head->seq);
 		pbft_log(LOG_WARNING, "state digest mismatch: this replica's state at batch %llu differs from that of the other replicas (they agree on one digest, but there is another here); fetching the state from peers. The cause is a nondeterministic service or a damaged database",
 			 (unsigned long long)head->seq);
-	} else if (!pbft_epoch_fetches(pbft_store_epoch_end(app->st), app->st->head.seq,
+	} else if (!pbft_epoch_fetches(pbft_apply_epoch_end(app->st), app->st->head.seq,
 				       head->seq)) {
 		pbft_app_flush(app);
 		return;

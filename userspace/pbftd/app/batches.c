@@ -141,8 +141,8 @@ static bool must_drop_batch(struct pbft_app *app, u64 seq)
 		return failed(app);
 	if (is_held(app) || app->dropping)
 		return true;
-	check_store(app, pbft_store_members(app->st));
-	return failed(app) || !pbft_epoch_executes(pbft_store_epoch_end(app->st), seq);
+	check_store(app, pbft_apply_members(app->st));
+	return failed(app) || !pbft_epoch_executes(pbft_apply_epoch_end(app->st), seq);
 }
 
 static void null_apply(struct pbft_app *app, u64 seq, u32 count)
@@ -176,9 +176,9 @@ static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 	const u64 began = app->backend->open_clients && has_relayed(reqs, count) ? now_ns() : 0;
 	const u32 before = app->st->apply->open_requests;
 	const int rc = tentative ?
-			       pbft_store_apply_tentative(app->st, head, reqs, count,
-							  &app->open->results) :
-			       pbft_store_apply(app->st, head, reqs, count, &app->open->results);
+			       pbft_apply_tentative(app->st, head, reqs, count,
+						    &app->open->results) :
+			       pbft_apply_batch(app->st, head, reqs, count, &app->open->results);
 
 	if (began && app->st->apply->open_requests != before)
 		pbft_time_budget_charge(&app->open_share, began, now_ns() - began);
@@ -223,7 +223,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 		fail(app, "the loaded module is too old for the cluster's version: load that of this release");
 	if (!failed(app))
 		pbft_attest_answer(app->st, reqs, count, &app->open->results);
-	a->safe_seq = pbft_store_max_logged_seq(app->st, a->safe_seq);
+	a->safe_seq = pbft_apply_max_logged_seq(app->st, a->safe_seq);
 	a->count = count;
 	app->open->count++;
 }
@@ -308,6 +308,6 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 	/*
 	 * Wait for the digest of an epoch's last checkpoint, because the daemon must sign it next.
 	 */
-	pbft_app_collect(app, pbft_store_epoch_end(app->st));
+	pbft_app_collect(app, pbft_apply_epoch_end(app->st));
 	pbft_app_flush(app);
 }

@@ -156,7 +156,7 @@ bool pbft_announce_needs_votes(const struct pbft_announce *r, const struct pbft_
 static int set_limit(struct pbft_announce *r)
 {
 	r->st->limit = r->announced;
-	return pbft_store_limit_load(r->st);
+	return pbft_apply_limit_load(r->st);
 }
 
 static u64 assign_bit(u64 set, u32 id, bool in)
@@ -186,7 +186,7 @@ static u64 initial_size(const struct pbft_announce *r, u64 recorded)
 		return r->st->opts.map_size;
 	if (recorded)
 		return recorded;
-	if (pbft_store_excludes_earlier_releases(r->st))
+	if (pbft_apply_excludes_earlier_releases(r->st))
 		return PBFT_STORE_MAP_DEFAULT;
 	/*
 	 * We are joining an existing cluster with an empty database, so we must adopt the maximum

@@ -34,7 +34,7 @@ static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64
 	struct pbft_read_answer ans = { 0 };
 	struct pbft_result res;
 	const int rc = pbft_offers_enable(app->st, b->takes_entries) ?:
-		       pbft_store_read(app->st, read, &res, &ans.since);
+		       pbft_apply_read(app->st, read, &res, &ans.since);
 
 	if (rc < 0) {
 		check_store(app, rc);

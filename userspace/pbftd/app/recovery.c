@@ -40,7 +40,7 @@ struct pbft_recovery {
 	struct pbft_xfer *x;
 	const struct pbft_recovery_ops *ops;
 	void *arg;
-	struct pbft_schedule schedule;
+	struct pbft_recovery_schedule schedule;
 	u64 slot;		/* the recovery schedule's time slot at the last check */
 	/* The last batch's timestamp (the agreed time), and when we last saw it change. */
 	u64 time, time_at;
@@ -95,7 +95,7 @@ void pbft_recovery_destroy(struct pbft_recovery *r)
 }
 
 void pbft_recovery_bind(struct pbft_recovery *r, struct pbft_xfer *x,
-			const struct pbft_schedule *s)
+			const struct pbft_recovery_schedule *s)
 {
 	r->x = x;
 	r->schedule = *s;
@@ -214,7 +214,7 @@ void pbft_recovery_abort(struct pbft_recovery *r)
 void pbft_recovery_moved(struct pbft_recovery *r)
 {
 	if (r->schedule.interval)
-		r->slot = pbft_schedule_slot(&r->schedule, r->st->head.time);
+		r->slot = pbft_recovery_slot(&r->schedule, r->st->head.time);
 }
 
 /*
@@ -234,7 +234,7 @@ static u64 schedule_time(struct pbft_recovery *r, u64 now, u64 wall)
 		r->time = time;
 		r->time_at = now;
 	}
-	return now - r->time_at < pbft_schedule_slot_length(&r->schedule) / 4 ?
+	return now - r->time_at < pbft_recovery_slot_length(&r->schedule) / 4 ?
 		       time : max(time, wall);
 }
 
@@ -248,14 +248,14 @@ int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall)
 	 * Check again after a quarter of the schedule's time slot, because nothing else wakes us in
 	 * an idle cluster.
 	 */
-	r->clock_at = now + pbft_schedule_slot_length(&r->schedule) / 4;
-	r->slot = pbft_schedule_slot(&r->schedule, schedule_time(r, now, wall));
+	r->clock_at = now + pbft_recovery_slot_length(&r->schedule) / 4;
+	r->slot = pbft_recovery_slot(&r->schedule, schedule_time(r, now, wall));
 	if (r->slot <= slot)
 		/* The recovery schedule is still in the same time slot, or a clock went back. */
 		return 0;
 	if (r->report.scheduled)
 		pbft_recovery_abort(r);
-	return pbft_schedule_owns_slot(&r->schedule, r->slot) ?
+	return pbft_recovery_owns_slot(&r->schedule, r->slot) ?
 		       pbft_recovery_start(r, now, true) : 0;
 }
 

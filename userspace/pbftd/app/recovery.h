@@ -30,7 +30,7 @@ struct pbft_recovery *pbft_recovery_create(struct pbft_store *st,
 void pbft_recovery_destroy(struct pbft_recovery *r);
 /* Attach @x, through which damaged pages are fetched from peers, and set the schedule to @s. */
 void pbft_recovery_bind(struct pbft_recovery *r, struct pbft_xfer *x,
-			const struct pbft_schedule *s);
+			const struct pbft_recovery_schedule *s);
 
 /* The functions below return 0, or a fatal store error with the message in pbft_store.err. */
 

@@ -231,7 +231,8 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	who->uses_subclient_ids = pbft_cluster_uses_subclient_ids(&inst->cluster);
 	who->timeout = inst->cluster.cfg.t_base;
 	pbft_voters_init(&who->voters, &inst->cluster.cfg);
-	who->schedule = pbft_schedule_of(&who->voters, inst->st.self, inst->cluster.recovery);
+	who->schedule = pbft_recovery_schedule_of(&who->voters, inst->st.self,
+						  inst->cluster.recovery);
 	pbft_nl_instance_free(inst);
 	return 0;
 }

@@ -429,7 +429,7 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 	u->b.uses_subclient_ids = pbft_cluster_uses_subclient_ids(u->cluster);
 	u->b.timeout = u->cluster->cfg.t_base;
 	pbft_voters_init(&u->b.voters, &u->cluster->cfg);
-	u->b.schedule = pbft_schedule_of(&u->b.voters, cfg.self, u->cluster->recovery);
+	u->b.schedule = pbft_recovery_schedule_of(&u->b.voters, cfg.self, u->cluster->recovery);
 	*out = &u->b;
 	return 0;
 }

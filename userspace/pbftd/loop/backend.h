@@ -127,7 +127,7 @@ struct pbft_backend {
 	u64 cluster;		/* cluster id; set when the backend is opened */
 	u32 epoch, self;
 	u64 timeout;		/* the cluster's Timeout setting, in ns */
-	struct pbft_schedule schedule;	/* proactive recovery times; valid after bind() */
+	struct pbft_recovery_schedule schedule;	/* proactive recovery times; valid after bind() */
 	u8 generation;		/* our key generation; valid after bind() */
 	bool read_only;		/* the cluster has ReadOnly */
 	/* The replica confirms tentative batches and answers READs beside them; old modules do not. */

@@ -11,7 +11,7 @@
 
 #include "core/base/quorum.h"
 
-struct pbft_schedule {
+struct pbft_recovery_schedule {
 	u64 interval;		/* each replica recovers once per this many ns; 0: never */
 	u32 n, f, self;		/* @f replicas recover at a time; at least 1 if @interval is set */
 };
@@ -21,33 +21,34 @@ struct pbft_schedule {
  * weighted voters, f is the largest number of voters that may fail whatever their weights, but at
  * least 1.
  */
-static inline struct pbft_schedule pbft_schedule_of(const struct pbft_voters *v, u32 self, u64 interval)
+static inline struct pbft_recovery_schedule
+pbft_recovery_schedule_of(const struct pbft_voters *v, u32 self, u64 interval)
 {
-	return (struct pbft_schedule){
+	return (struct pbft_recovery_schedule){
 		.interval = interval, .n = v->n, .self = self,
 		.f = pbft_any_within(v, pbft_all_voters(v), v->faults) ?: 1,
 	};
 }
 
-static inline u32 pbft_schedule_groups(const struct pbft_schedule *s)
+static inline u32 pbft_recovery_groups(const struct pbft_recovery_schedule *s)
 {
 	return DIV_ROUND_UP(s->n, s->f);
 }
 
-static inline u64 pbft_schedule_slot_length(const struct pbft_schedule *s)	/* in ns */
+static inline u64 pbft_recovery_slot_length(const struct pbft_recovery_schedule *s)	/* in ns */
 {
-	return s->interval / pbft_schedule_groups(s);
+	return s->interval / pbft_recovery_groups(s);
 }
 
 /* Return the number of the schedule's time slot that contains @time, in ns since 1970. */
-static inline u64 pbft_schedule_slot(const struct pbft_schedule *s, u64 time)
+static inline u64 pbft_recovery_slot(const struct pbft_recovery_schedule *s, u64 time)
 {
-	return time / pbft_schedule_slot_length(s);
+	return time / pbft_recovery_slot_length(s);
 }
 
-static inline bool pbft_schedule_owns_slot(const struct pbft_schedule *s, u64 slot)
+static inline bool pbft_recovery_owns_slot(const struct pbft_recovery_schedule *s, u64 slot)
 {
-	return s->self / s->f == slot % pbft_schedule_groups(s);
+	return s->self / s->f == slot % pbft_recovery_groups(s);
 }
 
 #endif /* PBFT_PBFTD_LOOP_RECOVERY_SCHEDULE_H */

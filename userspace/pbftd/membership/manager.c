@@ -68,14 +68,14 @@ static bool state_changed(const struct pbft_manager *s)
 static int read_state(struct pbft_manager *s)
 {
 	struct pbft_store *st = s->st;
-	int rc = pbft_store_members(st);
+	int rc = pbft_apply_members(st);
 
 	/*
 	 * Only committed batches may change the membership. So if it has changed, set aside the
 	 * writes of any tentatively executed batch, and read the membership again.
 	 */
 	if (!rc && state_changed(s))
-		rc = pbft_tentative_suspend(st) ?: pbft_store_members(st);
+		rc = pbft_tentative_suspend(st) ?: pbft_apply_members(st);
 	if (!rc && state_changed(s)) {
 		rc = pbft_members_decode(&s->members, st->members.bytes, st->members.len);
 		s->changed = !rc;

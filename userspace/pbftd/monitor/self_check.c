@@ -343,7 +343,7 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 			       (program->binary ? PBFT_DF_PROGRAM_BINARY : 0));
 	if (file)
 		r->flags |= cpu_to_le32(file->state_format == 2 ? PBFT_DF_FORMAT_2 : PBFT_DF_FORMAT_1);
-	if (c->store && !pbft_store_cluster_version(c->store, &version) && version.active >= 3)
+	if (c->store && !pbft_apply_cluster_version(c->store, &version) && version.active >= 3)
 		r->flags |= cpu_to_le32(PBFT_DF_VERSION_3);
 	if (c->store && pbft_service_of(c->store)->retain && !c->o->retain_given &&
 	    !(file && file->retain))

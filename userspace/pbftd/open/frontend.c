@@ -29,11 +29,11 @@ static u64 time_at(const struct pbft_frontend_state *h, u64 now)
 	return h->time + max(now, h->time_at) - h->time_at;
 }
 
-static int copy_slot(struct pbft_frontend_state *h, struct pbft_store_open_table *b, u32 slot)
+static int copy_slot(struct pbft_frontend_state *h, struct pbft_relayed_table *b, u32 slot)
 {
 	struct pbft_frontend_slot *p = &h->slots[slot];
 	struct pbft_result res;
-	int err = pbft_store_open_result(b->st, slot, &res);
+	int err = pbft_relayed_result(b->st, slot, &res);
 	u8 *bytes;
 
 	if (err)
@@ -50,8 +50,8 @@ static int copy_slot(struct pbft_frontend_state *h, struct pbft_store_open_table
 
 int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64 now)
 {
-	struct pbft_store_open_table b;
-	int err = pbft_store_open_table(st, &b);
+	struct pbft_relayed_table b;
+	int err = pbft_relayed_table(st, &b);
 	const struct pbft_open_state *is = &b.table.is;
 	const bool tentative = st->tentative.where == PBFT_TENTATIVE_APPLIED &&
 			       b.seq == st->head.seq && b.before != is->next;

@@ -138,7 +138,7 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
  * client's request has executed since we started, or the replicated membership has OpenClients.
  */
 static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_frontend_state *h,
-			  const struct pbft_store_open_table *b)
+			  const struct pbft_relayed_table *b)
 {
 	const struct pbft_cluster *members = r->st->members.now;
 
@@ -171,9 +171,9 @@ static int service_frontend(struct pbft_relay_client *r, struct pbft_frontend_st
 {
 	const int tentative = pbft_frontend_copy(h, r->st, now);
 	struct pbft_open_relay_quotas a;
-	struct pbft_store_open_table b;
-	const int err = min(tentative, 0) ?: pbft_store_open_table(r->st, &b) ?:
-			pbft_store_relay_quotas(r->st, &a);
+	struct pbft_relayed_table b;
+	const int err = min(tentative, 0) ?: pbft_relayed_table(r->st, &b) ?:
+			pbft_apply_relay_quotas(r->st, &a);
 
 	if (err)
 		return pbft_daemon_error(r->task->d, err, r->st->err);

@@ -166,7 +166,7 @@ static int encode_range(struct pbft_xfer *x, const struct xfer_range *r, struct 
 	const struct bookmark start = !b ? (struct bookmark){ 0 } :
 				      from / PART_BYTES < b->count ? b->of[from / PART_BYTES] : b->last;
 	const bool index = r->level == PBFT_TREE_INDEX_LEVEL;
-	const struct pbft_view *v = &r->s->view;
+	const struct pbft_store_view *v = &r->s->view;
 	struct pbft_leaf_walk w;
 	u64 off, len = 0;
 	u32 skipped = 0;

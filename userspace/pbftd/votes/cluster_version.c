@@ -127,7 +127,7 @@ static int propose(struct pbft_proposal *p, u64 now)
 	const u64 lacking = pbft_all_voters(&b->voters) & ~p->announce->can_vote;
 	struct pbft_store *st = p->st;
 	struct pbft_cluster_version is;
-	int flags, ret = pbft_store_cluster_version(st, &is);
+	int flags, ret = pbft_apply_cluster_version(st, &is);
 
 	if (ret)
 		return ret;
@@ -151,6 +151,6 @@ static int propose(struct pbft_proposal *p, u64 now)
 }
 
 const struct pbft_vote_kind pbft_cluster_version_vote = {
-	.magic = PBFT_CLUSTER_VERSION_MAGIC, .execute = pbft_store_cluster_version_offer,
+	.magic = PBFT_CLUSTER_VERSION_MAGIC, .execute = pbft_apply_cluster_version_offer,
 	.size = sizeof(struct logged), .propose = propose,
 };

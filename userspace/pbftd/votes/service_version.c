@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Decides which version of the service this voter proposes to switch to, and logs the progress of
- * the switch. Such a proposal is called an offer (apply/version.h).
+ * the switch. Such a proposal is called an offer (apply/service_version.h).
  */
-#include "apply/version.h"
+#include "apply/service_version.h"
 #include "lib/log/log.h"
 #include "vote.h"
 
@@ -22,7 +22,7 @@ struct pbft_upgrade {
 };
 
 static void log_switch(struct pbft_upgrade *u, const struct pbft_store *st,
-		       const struct pbft_version *v)
+		       const struct pbft_service_version *v)
 {
 	if (u->has_logged && u->logged_since != v->since)
 		pbft_log(LOG_NOTICE, "the cluster has switched to version %llu of the service %s after batch %llu",
@@ -48,10 +48,10 @@ static int propose(struct pbft_proposal *p, u64 now)
 	struct pbft_backend *b = p->backend;
 	struct pbft_upgrade *u = p->state;
 	struct pbft_store *st = p->st;
-	struct pbft_version v;
+	struct pbft_service_version v;
 	u64 lacking = 0;
 	bool pending;
-	const int err = pbft_store_version(st, &v);
+	const int err = pbft_service_version_load(st, &v);
 
 	if (err)
 		return err;
@@ -75,6 +75,6 @@ static int propose(struct pbft_proposal *p, u64 now)
 }
 
 const struct pbft_vote_kind pbft_service_version_vote = {
-	.magic = PBFT_VERSION_MAGIC, .execute = pbft_store_version_offer,
+	.magic = PBFT_VERSION_MAGIC, .execute = pbft_service_version_offer,
 	.size = sizeof(struct pbft_upgrade), .propose = propose,
 };

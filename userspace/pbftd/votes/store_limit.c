@@ -12,7 +12,7 @@ static int propose(struct pbft_proposal *p, u64 now)
 	const struct pbft_backend *b = p->backend;
 	const bool *voted = p->state;
 	struct pbft_limit l;
-	const int err = pbft_store_limit(p->st, &l);
+	const int err = pbft_apply_limit(p->st, &l);
 
 	p->value = p->st->opts.map_size;
 	if (err || !pbft_announce_needs_votes(p->announce, &l))
@@ -30,6 +30,6 @@ static void answered(struct pbft_proposal *p, const struct pbft_result *result)
 }
 
 const struct pbft_vote_kind pbft_store_limit_vote = {
-	.magic = PBFT_LIMIT_MAGIC, .execute = pbft_store_limit_execute,
+	.magic = PBFT_LIMIT_MAGIC, .execute = pbft_apply_limit_execute,
 	.size = sizeof(bool), .propose = propose, .answered = answered,
 };

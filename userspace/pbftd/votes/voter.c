@@ -217,7 +217,7 @@ static int vote(struct pbft_task *t, struct voter *v, u64 now)
 		flags |= p->flags;
 	}
 	pbft_announce_set_offering(r, flags & PBFT_VOTE_PENDING);
-	err = pbft_store_limit(r->st, &l);
+	err = pbft_apply_limit(r->st, &l);
 	if (err)
 		return err;
 	/*

@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #include "tools/pbftctl/config/bundle.h"
-#include "tools/pbftctl/config/daemons.h"
+#include "tools/pbftctl/members/daemons.h"
 #include "tools/pbftctl/config/directory.h"
-#include "tools/pbftctl/config/session.h"
-#include "tools/pbftctl/config/show_roles.h"
+#include "tools/pbftctl/members/session.h"
+#include "tools/pbftctl/members/show_roles.h"
 
 #define SPARE_PORT	10000	/* how far the spare port is from the voter's */
 #define INVITED_IDS	1000	/* an invited client's id is this plus the number of its change */

@@ -7,7 +7,7 @@
 #include <pbft/client.h>
 #include <poll.h>
 
-#include "directory.h"
+#include "tools/pbftctl/config/directory.h"
 #include "lockout.h"
 #include "supported.h"
 #include "session.h"

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "daemons.h"
-#include "directory.h"
+#include "tools/pbftctl/config/directory.h"
 #include "lib/util/text.h"
 #include "lib/util/file.h"
 #include "lockout.h"

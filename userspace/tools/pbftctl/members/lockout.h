@@ -6,8 +6,8 @@
  *
  *	# proof 4 <base64> <base64>
  */
-#ifndef PBFT_TOOLS_PBFTCTL_CONFIG_LOCKOUT_H
-#define PBFT_TOOLS_PBFTCTL_CONFIG_LOCKOUT_H
+#ifndef PBFT_TOOLS_PBFTCTL_MEMBERS_LOCKOUT_H
+#define PBFT_TOOLS_PBFTCTL_MEMBERS_LOCKOUT_H
 
 #include "lib/membership/change.h"
 
@@ -47,4 +47,4 @@ int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
 u32 lockout_proven(const struct pbft_change *ch, const struct key_proofs *proofs,
 		   const struct pbft_cluster *after);
 
-#endif /* PBFT_TOOLS_PBFTCTL_CONFIG_LOCKOUT_H */
+#endif /* PBFT_TOOLS_PBFTCTL_MEMBERS_LOCKOUT_H */

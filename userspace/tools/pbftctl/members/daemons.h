@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Questions to the members' daemons that need no client key, because the answers are signed. */
-#ifndef PBFT_TOOLS_PBFTCTL_CONFIG_DAEMONS_H
-#define PBFT_TOOLS_PBFTCTL_CONFIG_DAEMONS_H
+#ifndef PBFT_TOOLS_PBFTCTL_MEMBERS_DAEMONS_H
+#define PBFT_TOOLS_PBFTCTL_MEMBERS_DAEMONS_H
 
 #include "lib/config/cluster.h"
 
@@ -22,4 +22,4 @@ enum standby_state ask_standby(const struct pbft_cluster *c, u32 id);
 /* Does a daemon with the key of voter @id run at that voter's endpoint? */
 bool voter_runs(const struct pbft_cluster *c, u32 id);
 
-#endif /* PBFT_TOOLS_PBFTCTL_CONFIG_DAEMONS_H */
+#endif /* PBFT_TOOLS_PBFTCTL_MEMBERS_DAEMONS_H */

@@ -4,8 +4,8 @@
  * themselves. members.c implements it. Functions return 0, or an exit status after reporting the
  * error.
  */
-#ifndef PBFT_TOOLS_PBFTCTL_CONFIG_SESSION_H
-#define PBFT_TOOLS_PBFTCTL_CONFIG_SESSION_H
+#ifndef PBFT_TOOLS_PBFTCTL_MEMBERS_SESSION_H
+#define PBFT_TOOLS_PBFTCTL_MEMBERS_SESSION_H
 
 #include "lib/membership/rules.h"
 #include "tools/pbftctl/common/pbftctl.h"
@@ -32,4 +32,4 @@ int admin_version(struct admin_session *s, u32 *version);
 int admin_submit(struct admin_session *s, const char *admin_key, const char *step);
 void admin_close(struct admin_session *s);
 
-#endif /* PBFT_TOOLS_PBFTCTL_CONFIG_SESSION_H */
+#endif /* PBFT_TOOLS_PBFTCTL_MEMBERS_SESSION_H */

@@ -4,7 +4,7 @@
 
 #include "core/base/quorum.h"
 #include "store/state_record.h"
-#include "version.h"
+#include "service_version.h"
 
 /*
  * The service's version is stored as record 1 of the reserved session PBFT_SESSION_SERVICE. Record
@@ -13,8 +13,8 @@
 #define RECORD	1
 
 union record {
-	struct pbft_version is;
-	u64 number[sizeof(struct pbft_version) / sizeof(u64)];
+	struct pbft_service_version is;
+	u64 number[sizeof(struct pbft_service_version) / sizeof(u64)];
 };
 
 _Static_assert(sizeof(union record) <= PBFT_STATE_NUMBERS_MAX * sizeof(u64),
@@ -25,7 +25,7 @@ static bool has_versions(const struct pbft_store *st)
 	return pbft_service_of(st)->has_versions && !st->opts.any_version;
 }
 
-int pbft_store_version(struct pbft_store *st, struct pbft_version *v)
+int pbft_service_version_load(struct pbft_store *st, struct pbft_service_version *v)
 {
 	union record r = { 0 };
 	int err = 0;
@@ -37,7 +37,7 @@ int pbft_store_version(struct pbft_store *st, struct pbft_version *v)
 	return err;
 }
 
-static int save(struct pbft_store *st, const struct pbft_version *v)
+static int save(struct pbft_store *st, const struct pbft_service_version *v)
 {
 	const union record r = { .is = *v };
 
@@ -45,15 +45,15 @@ static int save(struct pbft_store *st, const struct pbft_version *v)
 				      ARRAY_SIZE(r.number));
 }
 
-int pbft_store_version_select(struct pbft_store *st)
+int pbft_service_version_select(struct pbft_store *st)
 {
 	const struct pbft_service_ops *next = st->opts.next_service;
-	struct pbft_version v;
+	struct pbft_service_version v;
 	int err;
 
 	if (!has_versions(st))
 		return 0;
-	err = pbft_store_version(st, &v);
+	err = pbft_service_version_load(st, &v);
 	if (err || st->service->version == v.active)
 		return err;
 	if (next && (next->version == v.active || st->opts.service->version == v.active)) {
@@ -66,25 +66,25 @@ int pbft_store_version_select(struct pbft_store *st)
 				st->service->version);
 }
 
-int pbft_store_version_batch(struct pbft_store *st)
+int pbft_service_version_batch(struct pbft_store *st)
 {
-	struct pbft_version v;
+	struct pbft_service_version v;
 	int err;
 
 	if (!has_versions(st))
 		return 0;
 	if (st->head.seq || !st->opts.service->version)
-		return pbft_store_version_select(st);
+		return pbft_service_version_select(st);
 	/*
 	 * At the log's first batch, record our service's version in the state, unless the state was
 	 * restored from a snapshot and has a version already.
 	 */
-	err = pbft_store_version(st, &v);
+	err = pbft_service_version_load(st, &v);
 	if (!err && !v.active) {
 		v.active = st->opts.service->version;
 		err = save(st, &v);
 	}
-	return err ?: pbft_store_version_select(st);
+	return err ?: pbft_service_version_select(st);
 }
 
 /*
@@ -93,7 +93,8 @@ int pbft_store_version_batch(struct pbft_store *st)
  * and also report that the other voters are down. A quorum includes correct voters, so Byzantine
  * ones cannot force a switch.
  */
-static bool is_decided(const struct pbft_version *v, const struct pbft_voters *voters, u64 offer)
+static bool is_decided(const struct pbft_service_version *v, const struct pbft_voters *voters,
+		       u64 offer)
 {
 	u64 ready = 0, urgent = 0;
 
@@ -106,21 +107,21 @@ static bool is_decided(const struct pbft_version *v, const struct pbft_voters *v
 	       (ready == pbft_all_voters(voters) || pbft_is_quorum(voters, urgent));
 }
 
-int pbft_store_version_offer(struct pbft_op *op, const struct pbft_ballot *b)
+int pbft_service_version_offer(struct pbft_op *op, const struct pbft_ballot *b)
 {
-	struct pbft_version v;
+	struct pbft_service_version v;
 	int err;
 
 	if (!has_versions(op->st))
 		return pbft_vote_refuse(op);
-	err = pbft_store_version(op->st, &v);
+	err = pbft_service_version_load(op->st, &v);
 	if (err)
 		return err;
 	pbft_ballot_record(b, &v.epoch, v.offer);
 	if ((u32)b->value == v.active)
 		v.offer[b->voter] = 0;
 	if (is_decided(&v, b->voters, v.offer[b->voter]))
-		v = (struct pbft_version){
+		v = (struct pbft_service_version){
 			.active = (u32)b->value, .since = op->st->head.seq + 1, .epoch = b->epoch,
 		};
 	return save(op->st, &v);

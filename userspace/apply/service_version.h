@@ -6,8 +6,8 @@
  * batch with the version that the state names. Each voter votes for the next version by an ordered
  * operation, called an offer. All replicas thus switch after the same batch.
  */
-#ifndef PBFT_APPLY_VERSION_H
-#define PBFT_APPLY_VERSION_H
+#ifndef PBFT_APPLY_SERVICE_VERSION_H
+#define PBFT_APPLY_SERVICE_VERSION_H
 
 #include "voter_op.h"
 
@@ -29,7 +29,7 @@
  * The service's version and the voters' votes to change it, stored in this order, little endian.
  * All fields are zero if the service declares no version.
  */
-struct pbft_version {
+struct pbft_service_version {
 	u64 active;
 	u64 since;		/* the batch after which @active took effect; 0: at the start */
 	u64 epoch;		/* the epoch in which the votes in @offer were cast */
@@ -38,18 +38,18 @@ struct pbft_version {
 
 /* The functions below that return an int return 0, or -errno with a message in st->err. */
 
-int pbft_store_version(struct pbft_store *st, struct pbft_version *v);
+int pbft_service_version_load(struct pbft_store *st, struct pbft_service_version *v);
 /*
  * Set st->service to the version of the service that must execute the next batch. Return -EINVAL if
  * this daemon does not have that version.
  */
-int pbft_store_version_select(struct pbft_store *st);
+int pbft_service_version_select(struct pbft_store *st);
 /*
- * Like pbft_store_version_select(), for use just before a batch is executed. Before the log's first
- * batch, it also records our service's version in the state if no version is recorded yet.
+ * Like pbft_service_version_select(), for use just before a batch is executed. Before the log's
+ * first batch, it also records our service's version in the state if no version is recorded yet.
  */
-int pbft_store_version_batch(struct pbft_store *st);
+int pbft_service_version_batch(struct pbft_store *st);
 /* Execute a vote for a service version, or the withdrawal of one. */
-int pbft_store_version_offer(struct pbft_op *op, const struct pbft_ballot *b);
+int pbft_service_version_offer(struct pbft_op *op, const struct pbft_ballot *b);
 
-#endif /* PBFT_APPLY_VERSION_H */
+#endif /* PBFT_APPLY_SERVICE_VERSION_H */

@@ -5,8 +5,8 @@
  * their states would diverge. So pbftctl submits the change only after every voter has sent a
  * signed confirmation that it supports the setting.
  */
-#ifndef PBFT_TOOLS_PBFTCTL_CONFIG_SUPPORTED_H
-#define PBFT_TOOLS_PBFTCTL_CONFIG_SUPPORTED_H
+#ifndef PBFT_TOOLS_PBFTCTL_MEMBERS_SUPPORTED_H
+#define PBFT_TOOLS_PBFTCTL_MEMBERS_SUPPORTED_H
 
 #include "lib/membership/change.h"
 
@@ -16,4 +16,4 @@
  */
 int supported_check(const struct pbft_change *ch, const struct pbft_cluster *now, char *why);
 
-#endif /* PBFT_TOOLS_PBFTCTL_CONFIG_SUPPORTED_H */
+#endif /* PBFT_TOOLS_PBFTCTL_MEMBERS_SUPPORTED_H */

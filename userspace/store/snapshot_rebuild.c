@@ -71,8 +71,8 @@ static u32 lower_bound(const struct pbft_undo_index *p, u32 since, enum pbft_tab
 	return low;
 }
 
-int pbft_view_get(struct pbft_store *st, const struct pbft_view *v, MDB_dbi dbi,
-		  const void *key, size_t klen, MDB_val *val)
+int pbft_store_view_get(struct pbft_store *st, const struct pbft_store_view *v, MDB_dbi dbi,
+			const void *key, size_t klen, MDB_val *val)
 {
 	enum pbft_table table;
 	u32 i;
@@ -91,8 +91,8 @@ int pbft_view_get(struct pbft_store *st, const struct pbft_view *v, MDB_dbi dbi,
 	return pbft_store_get(st, v ? v->txn : st->txn, dbi, key, klen, val);
 }
 
-const struct pbft_undo_rec *pbft_view_next_change(const struct pbft_view *v, enum pbft_table table,
-						  u32 *at)
+const struct pbft_undo_rec *pbft_store_view_next_change(const struct pbft_store_view *v,
+							enum pbft_table table, u32 *at)
 {
 	const struct pbft_undo_index *p = v->past;
 
@@ -110,7 +110,7 @@ const struct pbft_undo_rec *pbft_view_next_change(const struct pbft_view *v, enu
 
 /* ---- iterating over a page ------------------------------------------------------- */
 
-int pbft_walk_start(struct pbft_store *st, const struct pbft_view *v, u32 page,
+int pbft_walk_start(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
 		    struct pbft_leaf_walk *w)
 {
 	int rc = v ? 0 : pbft_wcache_drain(st);
@@ -123,7 +123,7 @@ int pbft_walk_start(struct pbft_store *st, const struct pbft_view *v, u32 page,
 	if (v)
 		w->view = *v;
 	else
-		w->view = (struct pbft_view){ .txn = st->txn, .summed = st->summed };
+		w->view = (struct pbft_store_view){ .txn = st->txn, .summed = st->summed };
 	if (w->view.past)
 		w->at = lower_bound(w->view.past, 0, PBFT_TABLE_LEAF, w->prefix,
 				    sizeof(w->prefix));
@@ -376,7 +376,7 @@ static int read_log(struct restore *re)
 	return err;
 }
 
-void pbft_view_close(struct pbft_view *v)
+void pbft_store_view_close(struct pbft_store_view *v)
 {
 	struct pbft_undo_index *p = v->past;
 
@@ -461,10 +461,10 @@ static int restore_snapshots(struct restore *re)
 	return err;
 }
 
-int pbft_snapshots_restore(struct pbft_store *st)
+int pbft_snapshots_rebuild(struct pbft_store *st)
 {
 	struct pbft_undo_index *past;
-	struct pbft_view v = { 0 }, now = { 0 };
+	struct pbft_store_view v = { 0 }, now = { 0 };
 	struct restore re = { .st = st };
 	int err, rc;
 
@@ -478,7 +478,7 @@ int pbft_snapshots_restore(struct pbft_store *st)
 		free(past);
 		return rc;
 	}
-	past->users = 1;	/* our own reference, which pbft_view_close() drops below */
+	past->users = 1;	/* our own reference, which pbft_store_view_close() drops below */
 	v.txn = past->txn;
 	now.txn = past->txn;
 	v.past = past;
@@ -489,6 +489,6 @@ int pbft_snapshots_restore(struct pbft_store *st)
 	err = st->opts.read_only ? pbft_store_load_head(st, &now, &st->head, NULL) : 0;
 	st->committed = st->head.seq;
 	err = err ?: read_log(&re) ?: restore_snapshots(&re);
-	pbft_view_close(&v);
+	pbft_store_view_close(&v);
 	return err;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Prints the roles of a cluster, with their rules and clients. */
-#ifndef PBFT_TOOLS_PBFTCTL_CONFIG_SHOW_ROLES_H
-#define PBFT_TOOLS_PBFTCTL_CONFIG_SHOW_ROLES_H
+#ifndef PBFT_TOOLS_PBFTCTL_MEMBERS_SHOW_ROLES_H
+#define PBFT_TOOLS_PBFTCTL_MEMBERS_SHOW_ROLES_H
 
 #include "lib/membership/members.h"
 #include "tools/pbftctl/common/pbftctl.h"
@@ -15,4 +15,4 @@ void warn_of_empty_role(const struct command *cmd, const struct pbft_role *role)
 void warn_of_empty_roles(const struct command *cmd, const struct pbft_change *ch,
 			 const struct pbft_members *then);
 
-#endif /* PBFT_TOOLS_PBFTCTL_CONFIG_SHOW_ROLES_H */
+#endif /* PBFT_TOOLS_PBFTCTL_MEMBERS_SHOW_ROLES_H */
