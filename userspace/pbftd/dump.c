@@ -7,7 +7,6 @@
 #include "services/mvcc/mvcc.h"
 #include "services/redis/redis.h"
 #include "store/format.h"
-#include "store/install.h"
 #include "store/offline.h"
 #include "lib/cli/output.h"
 #include "lib/cli/dump.h"

@@ -309,9 +309,9 @@ static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 }
 
 /*
- * In the record of the service's versions (apply/service_version.h), keep only the first number, which is
- * the active version. Clear the other numbers, because they refer to the old cluster's log and
- * voters.
+ * In the record of the service's versions (apply/service_version.h), keep only the first number,
+ * which is the active version. Clear the other numbers, because they refer to the old cluster's log
+ * and voters.
  */
 static int drop_offers(struct pbft_store *st)
 {

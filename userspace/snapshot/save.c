@@ -10,7 +10,6 @@
 #include "format.h"
 #include "lib/ops/kv.h"
 #include "lib/util/clock.h"
-#include "store/install.h"
 #include "store/offline.h"
 #include "store/page_reader.h"
 

@@ -85,6 +85,6 @@ enum pbft_patch_base pbft_patch_base(const struct pbft_store *st, u32 page,
 struct pbft_install;
 /* Write the patch of @page to the open transaction. Return 0, or -errno with st->err. */
 int pbft_patch_install(struct pbft_install *in, u32 page);
-void pbft_patches_free(struct pbft_store *st);	/* stage.c */
+void pbft_patches_free(struct pbft_store *st);	/* replace/stage.c */
 
 #endif /* PBFT_STORE_CHANGES_H */

@@ -253,6 +253,8 @@ int pbft_store_fail(struct pbft_store *st, const char *what, int rc);
 /* Write a message about @what to st->err, and return -EIO or -ENOMEM respectively. */
 int pbft_store_damaged(struct pbft_store *st, const char *what);
 int pbft_store_no_memory(struct pbft_store *st, const char *what);
+/* Write the directory and @why to st->err, and return @rc. */
+#define pbft_store_refuse(st, rc, why) pbft_store_error(st, rc, "%s: %s", (st)->opts.dir, why)
 /* Open the write transaction unless it is open. This waits for a background checkpoint. */
 int pbft_store_open_txn(struct pbft_store *st);
 /*
@@ -275,6 +277,8 @@ static inline bool pbft_store_idle(const struct pbft_store *st)
 	return !st->txn && !st->cache.n_dirty && st->head.seq == st->committed;
 }
 
+/* Check that the database is ours and has a known format, and set st->summed from that. */
+int pbft_store_check_identity(struct pbft_store *st);
 /* Record the database's identity and format in the open transaction. */
 int pbft_store_write_identity(struct pbft_store *st);
 /*
@@ -314,6 +318,10 @@ int pbft_store_load_head(struct pbft_store *st, const struct pbft_store_view *v,
 			 struct pbft_log_head *head, unsigned long *dirty);
 int pbft_store_load_tree(struct pbft_store *st, const struct pbft_store_view *v,
 			 struct pbft_tree *tree);
+/* The record in the meta table that marks a state as partly installed (replace/partial.c). */
+#define PBFT_INSTALLING	"installing"
+/* Return -ENODATA if the open transaction sees a partly installed state. */
+int pbft_store_check_complete(struct pbft_store *st);
 enum pbft_table pbft_store_table(const struct pbft_store *st, MDB_dbi dbi,
 				 const void *key, size_t klen);
 MDB_dbi pbft_store_dbi(const struct pbft_store *st, enum pbft_table table);

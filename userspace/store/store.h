@@ -237,7 +237,7 @@ void pbft_scratch_free(void *buf, u64 len);
 /* Open a nameless file beside the database. Return its descriptor, or -1 with errno set. */
 int pbft_scratch_file(struct pbft_store *st);
 
-/* ---- fetched states (stage.c, replace/install.c) ---------------------------- */
+/* ---- fetched states (replace/) ---------------------------------------------- */
 
 /* Bring st->tree up to date with the state at st->head, in a transaction. */
 int pbft_store_update_tree(struct pbft_store *st);
@@ -291,7 +291,7 @@ bool pbft_store_has_page(const struct pbft_store *st, u32 page,
 int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		       const struct pbft_log_head *head);
 
-/* ---- cleanup after damage (replace/sweep.c) --------------------------------- */
+/* ---- cleanup after damage (verify/sweep.c) ---------------------------------- */
 
 /*
  * Remove, in the open transaction, the records that the page index does not list. Return 0, -EIO if
@@ -313,17 +313,23 @@ int pbft_store_prealloc_lock(struct pbft_store *st);
 /* Sync the database directory and its parent, so that new entries are durable. */
 int pbft_store_sync_dirs(struct pbft_store *st);
 
-/* ---- key rotation (open.c) --------------------------------------------------------- */
+/* ---- key rotation (identity.c) ----------------------------------------------------- */
 
 /* Get the generation of the session keys that this replica used last, or return -ENOENT. */
 int pbft_store_generation(struct pbft_store *st, u8 *generation);
 /* Record the generation of this replica's session keys. It is durable on return. */
 int pbft_store_set_generation(struct pbft_store *st, u8 generation);
 
-/* ---- verification (check.c) ------------------------------------------------ */
+/* ---- verification (verify/check.c, lifecycle/precheck.c) -------------------- */
 
 /* Verify all values, digests, indexes and snapshots. Return 0, or -errno with st->err. */
 int pbft_store_verify(struct pbft_store *st);
+/*
+ * After a machine crash, verify what has changed since the second-to-last checkpoint: single keys
+ * where that is possible, and otherwise whole pages. Older data is left to the background scrub,
+ * because several commits have flushed it since.
+ */
+int pbft_store_verify_recent(struct pbft_store *st);
 /*
  * Check an existing database in a child process, because a damaged one may crash its reader. Return
  * 0, or -errno with an error message in @err.

@@ -14,7 +14,7 @@
 #include "../kvstore.h"
 #include "lib/ops/kv.h"
 #include "pbftd/app/recovery.h"
-#include "store/scrub.h"
+#include "store/verify/scrub.h"
 #include "../tap.h"
 
 #define MTU	900

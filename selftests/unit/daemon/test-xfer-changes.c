@@ -6,7 +6,7 @@
 
 #include "../kvstore.h"
 #include "store/changes.h"
-#include "store/scrub.h"
+#include "store/verify/scrub.h"
 #include "../tap.h"
 #include "../xfer-net.h"
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "../kvstore.h"
-#include "store/scrub.h"
+#include "store/verify/scrub.h"
 #include "../tap.h"
 #include "../xfer-net.h"
 

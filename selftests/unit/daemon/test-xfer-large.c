@@ -11,8 +11,8 @@
 
 #include "../kvstore.h"
 #include "../pages.h"
-#include "store/install.h"
-#include "store/scrub.h"
+#include "store/replace/install.h"
+#include "store/verify/scrub.h"
 #include "../tap.h"
 #include "../xfer-net.h"
 

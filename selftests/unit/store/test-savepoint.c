@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "../kvstore.h"
-#include "store/scrub.h"
+#include "store/verify/scrub.h"
 #include "../tap.h"
 
 #define INTERVAL	16	/* batches between checkpoints */

@@ -11,7 +11,7 @@
 #include "../xfer-net.h"
 #include "store/cache.h"
 #include "store/format.h"
-#include "store/scrub.h"
+#include "store/verify/scrub.h"
 #include "store/state_record.h"
 
 /* Number of keys that all hash to page PAGE, as a malicious client's might. */

@@ -12,7 +12,7 @@
  * that only a vote changes the limit.
  *
  * A replica whose --map-size is below the limit still works, because its database maps more address
- * space than --map-size (store/open.c).
+ * space than --map-size (store/lifecycle/open.c).
  */
 #ifndef PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
 #define PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H

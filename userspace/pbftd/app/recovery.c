@@ -15,7 +15,7 @@
 #include "lib/log/log.h"
 #include "recovery.h"
 #include "store/format.h"
-#include "store/scrub.h"
+#include "store/verify/scrub.h"
 
 /* The pause between two steps of a proactive recovery, which leaves time to execute batches. */
 #define PAUSE		(2 * NSEC_PER_MSEC)

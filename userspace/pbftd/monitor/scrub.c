@@ -15,7 +15,7 @@
 #include "lib/util/worker.h"
 #include "pbftd/app/app.h"
 #include "pbftd/loop/task.h"
-#include "store/scrub.h"
+#include "store/verify/scrub.h"
 
 #define SOON		(5 * NSEC_PER_SEC)	/* leaves a replica time to catch up first */
 #define AFTER_DAMAGE	(600 * NSEC_PER_SEC)

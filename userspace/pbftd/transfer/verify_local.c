@@ -9,7 +9,7 @@
  * than what it has missed. The background scrub checks those pages afterwards.
  */
 #include "lib/log/log.h"
-#include "store/scrub.h"
+#include "store/verify/scrub.h"
 #include "fetch_priv.h"
 
 #define STEP_PAGES	256

@@ -9,7 +9,7 @@
 #include <malloc.h>
 #include <stdio.h>
 #include "store/changes.h"
-#include "store/install.h"
+#include "install.h"
 #include "store/page_reader.h"
 #include "store/page_reuse.h"
 #include "store/sums.h"

@@ -8,7 +8,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "store/install.h"
+#include "install.h"
 #include "store/page_reader.h"
 #include "store/page_reuse.h"
 #include "store/sums.h"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include "store/cache.h"
 #include "store/changes.h"
-#include "store/install.h"
+#include "install.h"
 #include "store/page_reader.h"
 #include "store/sums.h"
 

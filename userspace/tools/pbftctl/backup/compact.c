@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "database.h"
-#include "store/install.h"
 #include "store/offline.h"
 #include "store/files/reclaim.h"
 

@@ -14,9 +14,9 @@
 #include <stdio.h>
 #include "lib/log/log.h"
 #include "install.h"
-#include "sums.h"
+#include "store/sums.h"
 
-#define MARK		"installing"
+#define MARK		PBFT_INSTALLING
 /* Commit when a transaction is estimated to be this large. */
 #define DIRTY_MAX	(32ull << 20)
 /* Estimated bytes that a record takes beside its key and value, including its index entry. */
@@ -81,17 +81,6 @@ int pbft_install_changed(struct pbft_install *in, u64 records, u64 bytes)
 int pbft_install_complete(struct pbft_install *in)
 {
 	return in->partial ? pbft_store_del(in->st, in->st->meta, MARK, strlen(MARK)) : 0;
-}
-
-int pbft_store_check_complete(struct pbft_store *st)
-{
-	MDB_val v;
-	const int err = pbft_store_get(st, st->txn, st->meta, MARK, strlen(MARK), &v);
-
-	if (err)
-		return err == -ENOENT ? 0 : err;
-	return pbft_store_error(st, -ENODATA, "%s: the database holds no complete state, because a state transfer has installed only a part of one",
-				st->opts.dir);
 }
 
 int pbft_store_empty_tables(struct pbft_store *st)

@@ -10,7 +10,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "store/page_reader.h"
-#include "store/scrub.h"
+#include "scrub.h"
 #include "store/sums.h"
 
 struct repair {

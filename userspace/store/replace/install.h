@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Definitions shared by the files that install a fetched state. */
-#ifndef PBFT_STORE_INSTALL_H
-#define PBFT_STORE_INSTALL_H
+#ifndef PBFT_STORE_REPLACE_INSTALL_H
+#define PBFT_STORE_REPLACE_INSTALL_H
 
-#include "store.h"
+#include "store/store.h"
 
 /* The progress of replacing the local state with @target, which was fetched from peers. */
 struct pbft_install {
@@ -37,8 +37,6 @@ int pbft_install_merge(struct pbft_install *in);
 int pbft_install_changed(struct pbft_install *in, u64 records, u64 bytes);
 /* Call in the last transaction, to delete the record that marks the state as partly installed. */
 int pbft_install_complete(struct pbft_install *in);
-/* Return -ENODATA if the open transaction sees a partly installed state. */
-int pbft_store_check_complete(struct pbft_store *st);
 /*
  * At startup, erase the state if its installation was interrupted. Return 1 if it was erased, 0 if
  * not, or -errno.
@@ -46,4 +44,4 @@ int pbft_store_check_complete(struct pbft_store *st);
 int pbft_store_discard_partial(struct pbft_store *st);
 int pbft_store_empty_tables(struct pbft_store *st);
 
-#endif /* PBFT_STORE_INSTALL_H */
+#endif /* PBFT_STORE_REPLACE_INSTALL_H */

@@ -6,10 +6,10 @@
  * It does not change the logical state, because it writes only records that differ from their
  * certified contents. pbftd/app/recovery.c decides when to scrub and which peers to ask.
  */
-#ifndef PBFT_STORE_SCRUB_H
-#define PBFT_STORE_SCRUB_H
+#ifndef PBFT_STORE_VERIFY_SCRUB_H
+#define PBFT_STORE_VERIFY_SCRUB_H
 
-#include "store.h"
+#include "store/store.h"
 
 /* The kinds of damage to a page. */
 enum pbft_scrub_damage {
@@ -112,4 +112,4 @@ int pbft_scrub_repair_node(struct pbft_store *st, u32 page);
 /* Evict the database from the page cache where possible, so that later reads hit the disk. */
 void pbft_scrub_drop_cache(struct pbft_store *st);
 
-#endif /* PBFT_STORE_SCRUB_H */
+#endif /* PBFT_STORE_VERIFY_SCRUB_H */

@@ -11,11 +11,10 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include "install.h"
 #include "lib/util/clock.h"
-#include "page_reader.h"
+#include "store/page_reader.h"
 #include "scrub.h"
-#include "sums.h"
+#include "store/sums.h"
 
 #define STEP_STRAYS	256	/* records to check before a pass looks at the clock again */
 

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <malloc.h>
 #include <unistd.h>
-#include "changes.h"
+#include "store/changes.h"
 #include "install.h"
 
 #define HELD_MAX	(32ull << 20)

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Verifies a database before use. The check runs in a child process, because LMDB trusts its pages
+ * and a damaged one may crash the reader.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include "store/store.h"
+
+/*
+ * Set *@crashed if the whole machine may have crashed during the last run. The database may then be
+ * a mix of old and new pages, because a disk may acknowledge a flush that it has not done. A crash
+ * of the daemon alone is harmless.
+ */
+static int machine_crashed(struct pbft_store *st, bool *crashed)
+{
+	const struct pbft_run_rec *run;
+	char now[40];
+	MDB_val v;
+	int err = pbft_store_begin(st);
+
+	if (!err)
+		err = pbft_store_get(st, st->txn, st->meta, "run", 3, &v);
+	*crashed = true;
+	if (!err && v.mv_size == sizeof(*run)) {
+		run = v.mv_data;
+		pbft_boot_id(now);
+		*crashed = !run->clean && run->sync != PBFT_SYNC_ALWAYS &&
+			   (!now[0] || memcmp(now, run->boot_id, sizeof(now)));
+	}
+	pbft_store_abort(st);
+	return err == -ENOENT ? 0 : err;
+}
+
+static int open_and_verify(const struct pbft_store_opts *opts, char *err, size_t errlen)
+{
+	struct pbft_store_opts ro = *opts;
+	struct pbft_store *st;
+	bool crashed = false;
+	int rc;
+
+	ro.read_only = true;
+	rc = pbft_store_open(&st, &ro, err, errlen);
+	if (rc == -ENODATA)
+		return 0;	/* an empty database, which will be initialized */
+	if (rc)
+		return rc;
+	rc = machine_crashed(st, &crashed);
+	if (!rc && (crashed || opts->check))
+		rc = opts->check ? pbft_store_verify(st) : pbft_store_verify_recent(st);
+	if (rc)
+		snprintf(err, errlen, "%s%s", st->err, crashed ?
+			 " (the machine stopped while it was in use): move it away and start with an empty one, the other replicas have the state" : "");
+	pbft_store_close(st);
+	return rc;
+}
+
+/* The result and error message that the child sends to its parent. */
+struct child_report {
+	int rc;
+	char err[PBFT_ERR_MAX + 160];
+};
+
+/*
+ * Run in the child: verify the database and write the result to @fd. Close the parent's other
+ * descriptors first, and die if the parent exits.
+ */
+static void child(const struct pbft_store_opts *opts, int fd, pid_t parent)
+{
+	struct child_report w = { 0 };
+	ssize_t n;
+
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() != parent)
+		_exit(1);
+	if (fd > 3)
+		close_range(3, fd - 1, 0);
+	close_range(fd + 1, ~0U, 0);
+	w.rc = open_and_verify(opts, w.err, sizeof(w.err));
+	n = write(fd, &w, sizeof(w));
+	_exit(n != sizeof(w));
+}
+
+/* Read the child's result. Return the bytes read, or -EINTR if the daemon was told to stop. */
+static int read_report(int fd, int stop_fd, struct child_report *w)
+{
+	struct pollfd p[2] = {
+		{ .fd = fd, .events = POLLIN }, { .fd = stop_fd ?: -1, .events = POLLIN },
+	};
+	size_t got = 0;
+	ssize_t n = 1;
+
+	while (n > 0 && got < sizeof(*w)) {
+		if (poll(p, 2, -1) < 0)
+			continue;
+		if (p[1].revents)
+			return -EINTR;
+		n = read(fd, (char *)w + got, sizeof(*w) - got);
+		got += max(n, (ssize_t)0);
+	}
+	return got;
+}
+
+/* Did the child die of a signal that LMDB raises on a damaged database? */
+static bool died_of_corruption(int status)
+{
+	static const int signals[] = { SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL };
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(signals); i++)
+		if (WIFSIGNALED(status) && WTERMSIG(status) == signals[i])
+			return true;
+	return false;
+}
+
+static int report_child_exit(const struct pbft_store_opts *opts, int status, char *err,
+			     size_t errlen)
+{
+	if (died_of_corruption(status)) {
+		snprintf(err, errlen,
+			 "%s: the database is damaged: reading it failed; move it away and start with an empty one, the other replicas have the state",
+			 opts->dir);
+		return -EIO;
+	}
+	snprintf(err, errlen, "%s: the process that checks the database was ended%s%s: start again",
+		 opts->dir, WIFSIGNALED(status) ? " by a signal: " : "",
+		 WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "");
+	return -ECHILD;
+}
+
+static int run(const struct pbft_store_opts *opts, const int fds[2], char *err, size_t errlen)
+{
+	const pid_t parent = getpid();
+	struct child_report w;
+	int n, status = 0;
+	pid_t pid;
+
+	fflush(NULL);
+	pid = fork();
+	if (pid < 0) {
+		n = -errno;
+		snprintf(err, errlen, "cannot fork: %s", strerror(-n));
+		close(fds[1]);
+		return n;
+	}
+	if (!pid)
+		child(opts, fds[1], parent);
+	close(fds[1]);
+	n = read_report(fds[0], opts->stop_fd, &w);
+	if (n == -EINTR)
+		kill(pid, SIGKILL);
+	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+		;
+	if (n == -EINTR) {
+		snprintf(err, errlen, "%s: the check was interrupted", opts->dir);
+		return n;
+	}
+	if (n != sizeof(w))
+		return report_child_exit(opts, status, err, errlen);
+	if (w.rc)
+		snprintf(err, errlen, "%.*s", (int)sizeof(w.err) - 1, w.err);
+	return w.rc;
+}
+
+int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
+			size_t errlen)
+{
+	const struct sigaction wait = { .sa_handler = SIG_DFL };
+	struct sigaction before;
+	int fds[2], rc;
+
+	if (pipe2(fds, O_CLOEXEC)) {
+		rc = -errno;
+		snprintf(err, errlen, "cannot make a pipe: %s", strerror(-rc));
+		return rc;
+	}
+	/* Reset SIGCHLD, because waitpid() cannot get a child's status if SIGCHLD is ignored. */
+	sigaction(SIGCHLD, &wait, &before);
+	rc = run(opts, fds, err, errlen);
+	sigaction(SIGCHLD, &before, NULL);
+	close(fds[0]);
+	return rc;
+}
