@@ -36,7 +36,7 @@ struct pbft_iov pbft_crypt_begin(void *msg, u32 len, u32 period, u32 counter,
 	const __le32 count = cpu_to_le32(counter), field = cpu_to_le32(period);
 	u8 *h = msg;	/* access the header by bytes, because it may be unaligned */
 
-	h[offsetof(struct pbft_hdr, version)] = PBFT_VERSION_ENCRYPTED;
+	h[offsetof(struct pbft_hdr, version)] = PBFT_WIRE_ENCRYPTED;
 	memcpy(h + offsetof(struct pbft_hdr, reserved), &field, sizeof(field));
 	/*
 	 * The nonce is derived from a hash of the message and the counter. Store the counter after
@@ -67,7 +67,7 @@ static enum pbft_drop check_identity(const struct pbft_wire_id *id, const struct
 {
 	if (le32_to_cpu(h->magic) != PBFT_MAGIC)
 		return PBFT_DROP_MAGIC;
-	if (h->version != PBFT_VERSION_ENCRYPTED && h->version != PBFT_VERSION)
+	if (h->version != PBFT_WIRE_ENCRYPTED && h->version != PBFT_WIRE_VERSION)
 		return PBFT_DROP_VERSION;
 	if (!h->type || h->type > PBFT_TYPE_MAX)
 		return PBFT_DROP_TYPE;
@@ -75,7 +75,7 @@ static enum pbft_drop check_identity(const struct pbft_wire_id *id, const struct
 		return PBFT_DROP_CLUSTER;
 	if (le32_to_cpu(h->epoch) != id->epoch)
 		return PBFT_DROP_EPOCH;
-	return h->version == PBFT_VERSION ? PBFT_DROP_PLAINTEXT : PBFT_OK;
+	return h->version == PBFT_WIRE_VERSION ? PBFT_DROP_PLAINTEXT : PBFT_OK;
 }
 
 enum pbft_drop pbft_crypt_check(const struct pbft_wire_id *id, const void *data, u32 len,
@@ -120,7 +120,7 @@ bool pbft_crypt_notice(struct pbft_hdr *out, const struct pbft_wire_id *id, u32 
 		return false;
 	pbft_wire_header(out, id, PBFT_HELLO_ACK, sizeof(*out), self, 0, 0);
 	if (drop == PBFT_DROP_PLAINTEXT)
-		out->version = PBFT_VERSION_ENCRYPTED;
+		out->version = PBFT_WIRE_ENCRYPTED;
 	return true;
 }
 

@@ -4,7 +4,7 @@
  *
  *	header (48, authenticated) | ciphertext | tag (16) | nonce (12) | receiver (4)
  *
- * The header is the message's own, with PBFT_VERSION_ENCRYPTED and with the period of the key in
+ * The header is the message's own, with PBFT_WIRE_ENCRYPTED and with the period of the key in
  * its reserved field. The ciphertext is the body and, if the type has one, the authenticator. The
  * tag takes the place of a single MAC. Documentation/internals/security.rst explains why this is
  * secure.
@@ -143,7 +143,7 @@ static inline void pbft_crypt_restore(void *data)
 {
 	struct pbft_hdr *h = data;
 
-	h->version = PBFT_VERSION;
+	h->version = PBFT_WIRE_VERSION;
 	h->reserved = 0;
 }
 

@@ -50,7 +50,7 @@ void rq_open(const char *service, u32 version)
 	opts.dir = dir;
 	opts.service = pbft_service_named(service);
 	open_store();
-	if (version >= PBFT_VERSION_UNANIMOUS)
+	if (version >= PBFT_SINCE_UNANIMOUS)
 		rq_must(pbft_store_enable_version(rq_store, version));
 }
 

@@ -24,6 +24,9 @@ fi
 bin=$(cd "${PBFT_BIN:-$USER_TEST/build/bin}" && pwd) || exit 1
 # shellcheck disable=SC2034 # for the tests
 wrong_clock=$USER_TEST/build/bin/wrong-clock.so
+# shellcheck disable=SC2034 # the highest cluster version, which a new cluster reaches
+top_version=$(sed -n 's/^#define PBFT_CLUSTER_VERSION_MAX //p' \
+	"$USER_TEST/userspace/lib/ops/cluster_versions.h" 2>/dev/null)
 pids='' port=$((10000 + $$ % 5000 * 4))
 dir=$(mktemp -d) || exit 1
 

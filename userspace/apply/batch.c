@@ -392,7 +392,7 @@ static int load_version(struct pbft_store *st)
 	err = pbft_store_enabled_version(st, NULL, &a->version);
 	if (err || (continues && a->budget.enforced))
 		return err;
-	a->budget.enforced = a->version >= PBFT_VERSION_BUDGETS;
+	a->budget.enforced = a->version >= PBFT_SINCE_BUDGETS;
 	return a->budget.enforced || a->holders.count ? pbft_results_load(st) : 0;
 }
 
@@ -406,7 +406,7 @@ static int set_batch_time(struct pbft_store *st, struct pbft_log_head *head, u32
 	union pbft_wall_clock w;
 	int err;
 
-	if (st->apply->version < PBFT_VERSION_PROPOSED_TIME)
+	if (st->apply->version < PBFT_SINCE_PROPOSED_TIME)
 		return 0;
 	head->time = count ? head->time : 0;
 	if (!proposed || head->time <= proposed + PBFT_TIME_LEAD_MAX)

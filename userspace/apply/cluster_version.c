@@ -40,7 +40,7 @@ static int enable(struct pbft_store *st, u64 version)
 	u32 enabled;
 	const int err = pbft_store_enabled_version(st, NULL, &enabled);
 
-	if (err || version < PBFT_VERSION_UNANIMOUS || version <= enabled || st->members.next)
+	if (err || version < PBFT_SINCE_UNANIMOUS || version <= enabled || st->members.next)
 		return err;
 	if (version > PBFT_CLUSTER_VERSION_MAX)
 		return pbft_store_error(st, -EINVAL, "the log enables cluster version %llu, and this release knows up to %u; upgrade this machine",

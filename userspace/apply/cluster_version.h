@@ -2,14 +2,7 @@
 /*
  * The cluster version is a number in the replicated state that says which features all voting
  * replicas support. They raise it by a vote, which takes effect at the same point in the log on all
- * replicas. It never falls.
- *
- *	0	the rules of the first releases
- *	1	a request may carry several operations
- *	2	state format 2 (store/format.h); only pbftd --migrate votes for it
- *	3	mvcc shares the revocation of overdue leases among their deadlines
- *	4	mvcc keeps events in sequence, and lets the lease clock sleep; an agreed time that is
- *		ahead has no effect; the cluster file has Retain and the clients' names
+ * replicas. It never falls. lib/ops/cluster_versions.h lists the versions.
  *
  * A correct voter votes for version 1 only once all voters have said that they support it, and for
  * version 2 only once version 1 is active.
@@ -24,7 +17,6 @@
 #include "store/format.h"
 #include "voter_op.h"
 
-#define PBFT_VERSION_PACKED		1
 #define PBFT_CLUSTER_VERSION_MAGIC	"\0pbftcv\1"
 
 struct pbft_cluster_version {

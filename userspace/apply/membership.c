@@ -240,7 +240,7 @@ int pbft_apply_members_execute(struct pbft_op *op)
 		return no_memory(st);
 	op->result.len = len;
 	if (request->code == PBFT_MEMBERS_CHANGE && !result->code &&
-	    st->members.version >= PBFT_VERSION_ROLES)
+	    st->members.version >= PBFT_SINCE_ROLES)
 		return erase_inherited_results(op) ?: pbft_apply_members_save(st);
 	return pbft_apply_members_save(st);
 }

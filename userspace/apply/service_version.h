@@ -11,7 +11,7 @@
 
 #include "voter_op.h"
 
-#define PBFT_VERSION_MAGIC	"\0pbftvr\1"
+#define PBFT_SERVICE_VERSION_MAGIC	"\0pbftvr\1"
 
 /*
  * An offer is a voter's vote to switch the service to a new version. It consists of this flag and

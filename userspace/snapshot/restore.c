@@ -330,9 +330,9 @@ static int drop_offers(struct pbft_store *st)
 static int set_version(struct restore *r, const struct pbft_snap_info *info,
 		       const struct pbft_members *m)
 {
-	const u32 version = max_t(u32, info->enabled, begins_upgraded(r) ? PBFT_VERSION_MVCC_SCALE : 0);
+	const u32 version = max_t(u32, info->enabled, begins_upgraded(r) ? PBFT_SINCE_RESTORE_JUMP : 0);
 
-	if (r->st->summed && version >= PBFT_VERSION_PROPOSED_TIME)
+	if (r->st->summed && version >= PBFT_SINCE_PROPOSED_TIME)
 		return store_failed(r, pbft_store_enable_version(r->st, version) ?:
 				       pbft_wall_clock_distrust(r->st, r->st->head.time, r->o->time));
 	if (!info->enabled || r->st->summed)

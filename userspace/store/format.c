@@ -40,7 +40,7 @@ static int update_state_format(struct pbft_store *st)
 
 	if (err || !record[0])
 		return err;
-	if (record[0] < PBFT_VERSION_SUMMED)
+	if (record[0] < PBFT_SINCE_SUMMED)
 		return mark_versioned(st);
 	pbft_log(LOG_NOTICE, "the cluster has switched to state format 2; earlier releases can no longer use this database");
 	st->summed = true;

@@ -12,22 +12,12 @@
 #ifndef PBFT_STORE_FORMAT_H
 #define PBFT_STORE_FORMAT_H
 
+#include "lib/ops/cluster_versions.h"
 #include "store.h"
-
-#define PBFT_VERSION_SUMMED	2	/* the cluster version from which the state has format 2 */
-/* The first cluster version that changes results, and thus needs the votes of all voters. */
-#define PBFT_VERSION_UNANIMOUS	3
-/* The versions with which rules begin: see Documentation/internals/cluster-version.rst. */
-#define PBFT_VERSION_BUDGETS	3
-#define PBFT_VERSION_RETENTION	3
-#define PBFT_VERSION_MVCC_LIMITS 3	/* long keys, large deletions, fair expiry, full stores */
-#define PBFT_VERSION_MVCC_SCALE	4	/* events in sequence, a clock that sleeps, no waiting */
-#define PBFT_VERSION_PROPOSED_TIME 4	/* see batch_time() in apply/batch.c */
-#define PBFT_CLUSTER_VERSION_MAX 4	/* the highest version that this release knows */
 
 /*
  * Get the cluster version whose rules the state in @view follows, or 0 if it is below
- * PBFT_VERSION_UNANIMOUS. With @view NULL, this is the state that execution sees.
+ * PBFT_SINCE_UNANIMOUS. With @view NULL, this is the state that execution sees.
  */
 int pbft_store_enabled_version(struct pbft_store *st, const struct pbft_store_view *view,
 			       u32 *version);

@@ -22,7 +22,7 @@
  * Each later cluster version has the next format.
  */
 #define FORMAT_UNANIMOUS 5
-#define FORMAT_OF(version) (FORMAT_UNANIMOUS + (version) - PBFT_VERSION_UNANIMOUS)
+#define FORMAT_OF(version) (FORMAT_UNANIMOUS + (version) - PBFT_SINCE_UNANIMOUS)
 #define FORMAT_MAX	FORMAT_OF(PBFT_CLUSTER_VERSION_MAX)
 
 struct id_rec {

@@ -129,7 +129,7 @@ void pbft_wire_header(struct pbft_hdr *hdr, const struct pbft_wire_id *id,
 		      u8 type, u32 len, u32 sender, u64 view, u64 seq)
 {
 	hdr->magic = cpu_to_le32(PBFT_MAGIC);
-	hdr->version = PBFT_VERSION;
+	hdr->version = PBFT_WIRE_VERSION;
 	hdr->type = type;
 	hdr->key_id = 0;
 	hdr->flags = 0;
@@ -155,7 +155,7 @@ static enum pbft_drop header_drop_reason(const struct pbft_wire_id *id, const st
 {
 	if (le32_to_cpu(h->magic) != PBFT_MAGIC)
 		return PBFT_DROP_MAGIC;
-	if (h->version != PBFT_VERSION && h->version != PBFT_VERSION_ENCRYPTED)
+	if (h->version != PBFT_WIRE_VERSION && h->version != PBFT_WIRE_ENCRYPTED)
 		return PBFT_DROP_VERSION;
 	if (!type_info(h->type))
 		return PBFT_DROP_TYPE;
@@ -174,7 +174,7 @@ static enum pbft_drop check_header(const struct pbft_wire_id *id,
 	if (len < sizeof(*h))
 		return PBFT_DROP_SHORT;
 	info = type_info(h->type);
-	if (le32_to_cpu(h->magic) != PBFT_MAGIC || h->version != PBFT_VERSION || !info ||
+	if (le32_to_cpu(h->magic) != PBFT_MAGIC || h->version != PBFT_WIRE_VERSION || !info ||
 	    le64_to_cpu(h->cluster) != id->cluster || le32_to_cpu(h->epoch) != id->epoch)
 		return header_drop_reason(id, h);
 

@@ -17,9 +17,9 @@
 #include "hash.h"
 
 #define PBFT_MAGIC	0x54464250u	/* "PBFT" */
-#define PBFT_VERSION	2
+#define PBFT_WIRE_VERSION	2
 /* The header's version field in an encrypted datagram: see shared/crypt.h. */
-#define PBFT_VERSION_ENCRYPTED	(0x80 | PBFT_VERSION)
+#define PBFT_WIRE_ENCRYPTED	(0x80 | PBFT_WIRE_VERSION)
 
 enum pbft_type {
 	PBFT_REQUEST = 1,	/* client -> replica, with a MAC for each replica */

@@ -282,7 +282,8 @@ void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *c, u64 
 	p->refused = now;
 	p->seen.refused = drop;
 	p->seen.epoch = le32_to_cpu(h->epoch);
-	if (h->type != PBFT_REPORT || len < sizeof(*m) + PBFT_MAC_LEN || h->version != PBFT_VERSION)
+	if (h->type != PBFT_REPORT || len < sizeof(*m) + PBFT_MAC_LEN ||
+	    h->version != PBFT_WIRE_VERSION)
 		return;
 	if (m->kind == PBFT_REPORT_ANSWER)
 		store_report(w, c, now, m, false);

@@ -63,7 +63,7 @@ static void fix_header(const struct pbft_wire_id *id, u8 *msg, u32 len)
 	if (len < sizeof(*h))
 		return;
 	h->magic = cpu_to_le32(PBFT_MAGIC);
-	h->version = PBFT_VERSION;
+	h->version = PBFT_WIRE_VERSION;
 	h->type = 1 + h->type % PBFT_TYPE_MAX;
 	h->flags = 0;
 	h->cluster = cpu_to_le64(CLUSTER);

@@ -2,6 +2,7 @@
 """What operators do to a cluster. Each action of plan.ACTIONS is the function of that name."""
 import contextlib
 import random
+import re
 import shutil
 import time
 from collections.abc import Callable, Iterator
@@ -10,7 +11,7 @@ from typing import Any, Optional
 
 from . import injector
 from .cluster import CONF, FULL_SIZES, Members, output_of
-from .common import PROGRAMS, Failure
+from .common import PROGRAMS, VERSIONS, Failure
 from .jobs import Jobs
 from .machine import Machine
 from .maintenance import EXIT_TIMEOUT, hand_over, rolling_restart, snapshot  # noqa: F401
@@ -20,7 +21,6 @@ from .plan import INIT
 # Given the current members, returns the arguments for "pbftctl change", or None if no change is
 # needed any more.
 Steps = Callable[[Members], Optional[list[str]]]
-VERSION = 4             # the highest cluster version
 LOSSY_SECONDS = 30
 ID_LEASE_SECONDS = 30   # for how long the replicas reserve a client id for one machine
 
@@ -228,8 +228,9 @@ def upgrade(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> Non
 
 
 def await_version(monitor: Monitor) -> None:
-    monitor.wait(f"cluster version {VERSION}", lambda: any(
-        f"the cluster version is now {VERSION}" in machine.log.read_text(errors="replace")
+    version = re.findall(r"#define PBFT_CLUSTER_VERSION_MAX (\d+)", VERSIONS.read_text("ascii"))[0]
+    monitor.wait(f"cluster version {version}", lambda: any(
+        f"the cluster version is now {version}" in machine.log.read_text(errors="replace")
         for machine in monitor.cluster.machines), 0.2)
 
 

@@ -11,6 +11,7 @@ PROGRAMS = Path(os.environ.get("PBFT_BIN", BUILD / "bin")).resolve()
 HELPERS = BUILD / "bin"
 LIBRARY = BUILD / "lib/libpbft.so.0"
 RESULTS = BUILD / "torture"
+VERSIONS = TOP / "userspace/lib/ops/cluster_versions.h"
 
 PORT = 7000
 CLIENT_HOST = 1         # hosts are numbered by the last byte of their address 127.0.0.x

@@ -18,7 +18,7 @@ from typing import NamedTuple, Optional
 import pbft.client
 
 from . import plan
-from .common import BUILD, LIBRARY, TOP, Failure, python_files
+from .common import BUILD, LIBRARY, TOP, VERSIONS, Failure, python_files
 from .run import Run
 
 UNSHARE = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child",
@@ -84,7 +84,8 @@ def in_namespaces(seed: int, options: list[str]) -> Result:
 
 def in_vm(seed: int, options: list[str]) -> Result:
     package = Path(pbft.client.__file__).parent
-    files = [f"{LIBRARY}:/usr/lib/{LIBRARY.name}", *python_files()]
+    files = [f"{LIBRARY}:/usr/lib/{LIBRARY.name}", f"{VERSIONS}:/{VERSIONS.relative_to(TOP)}",
+             *python_files()]
     return _result_of([
         "env", f"VM_BUILD={BUILD}", str(TOP / "scripts/vm/vm"), "run", "--mem=2560",
         "--timeout=3600", *(f"--file={file}" for file in files),

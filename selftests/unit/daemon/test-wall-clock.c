@@ -47,7 +47,7 @@ int main(void)
 	test_begin();
 	st = test_store("db", 0);
 	st->opts.voters = &voters;
-	if (pbft_store_enable_version(st, PBFT_VERSION_PROPOSED_TIME))
+	if (pbft_store_enable_version(st, PBFT_SINCE_PROPOSED_TIME))
 		abort();
 	time_of(NOW);
 	ok(time_of(1) > NOW, "a proposer alone cannot set the time back");

@@ -188,7 +188,7 @@ static void test_first_sum(void)
 
 static void decide(struct pbft_store *st)
 {
-	const u64 version = PBFT_VERSION_SUMMED;
+	const u64 version = PBFT_SINCE_SUMMED;
 
 	must(st, pbft_state_put_numbers(st, PBFT_SESSION_CLUSTER_VERSION, 0, &version, 1));
 }

@@ -22,7 +22,7 @@ skip_without curl nft ss
 ip link set lo mtu 1500 gso_max_segs 1
 # Replies expire after TimeoutMax, which is here before the client gives a request up.
 join_all --set Timeout=500ms --set TimeoutMax=4s
-within 120 has_version 4 || bail "the cluster does not reach version 4"
+within 120 has_version "$top_version" || bail "the cluster does not reach version $top_version"
 pbft-etcd -c app/cluster.conf -k app/client.key -l ./socket --timeout 3 2>log.gateway &
 gateway=$!
 pids="$pids $!"

@@ -20,10 +20,11 @@ check "join installs its bundle" ctl join cluster/db1.bundle --dir pg
 shown='role pg: client 1002 (db1) read /a%20%23%C3%A9 write /pg/ unrestricted:'
 check_is "members shows the rules" "$(roles)" "$shown client 100 "
 ctl members --json
-check "and so does its JSON" python3 -c 'import json
+check "and so does its JSON" python3 -c 'import json, sys
 m = json.load(open("out"))
-assert m["cluster_version"] == 4 and m["unrestricted"] == [100]
-assert m["roles"] == [dict(name="pg", read=["/a%20%23%C3%A9"], write=["/pg/"], clients=[1002])]'
+assert m["cluster_version"] == int(sys.argv[1]) and m["unrestricted"] == [100]
+assert m["roles"] == [dict(name="pg", read=["/a%20%23%C3%A9"], write=["/pg/"], clients=[1002])]' \
+	"$top_version"
 
 { app put /a secret && app put '/a #é1' shared; } || bail "the operator cannot write"
 check "the client writes its own keys" pg put /pg/k v

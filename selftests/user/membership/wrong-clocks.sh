@@ -38,7 +38,7 @@ for program in pbftd pbftctl; do
 done
 PATH=$dir/shifted:$PATH
 join_all --service redis
-within 120 has_version 4 || bail "the cluster does not reach version 4"
+within 120 has_version "$top_version" || bail "the cluster does not reach version $top_version"
 start_redis
 set_clocks 31536000
 within 120 is_ahead || bail "the agreed time does not follow the clocks"

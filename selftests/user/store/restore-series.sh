@@ -19,7 +19,7 @@ rises()
 save() { { votes 0 && ctl snapshot save m0 "$1"; } || bail "no snapshot: $(cat err)"; }
 
 join_all
-within 120 has_version 4 || bail "the cluster does not reach version 4"
+within 120 has_version "$top_version" || bail "the cluster does not reach version $top_version"
 last=$(app revision)
 save original
 rises original "a snapshot"

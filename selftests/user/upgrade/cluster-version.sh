@@ -7,7 +7,8 @@
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"
 
-has_version() { logs "$1" 'the cluster version is now '"${2:-4}"; }
+too_new="has format $((top_version + 2))"
+has_version() { logs "$1" 'the cluster version is now '"${2:-$top_version}"; }
 head_has() { pbftd --dump-head --db "$1" --service mvcc | grep -qx "$2"; }
 
 # run_with PROGRAMS I: start machine I with the daemon in this directory.
@@ -21,14 +22,14 @@ restores()
 }
 
 join_all
-for n in 0 1 2 3; do check "machine $n of a new cluster gets version 4" has_version $n; done
+for n in 0 1 2 3; do check "machine $n of a new cluster gets version $top_version" has_version $n; done
 app put kept 1 && agree rekey && votes 0 1 2 3
 stop 0 1 2 3
 ctl snapshot save "$(db 0)" snapshot || bail "no snapshot: $(cat err)"
 restores 2
 has_value() { "$1/pbftd" --dump-records --db "$2" --service mvcc | tr '\0' ' ' | grep -q 'kept 1'; }
 check "a dump of a restored database has the values" has_value "$bin" restored.2
-check "a restore keeps the version" head_has restored.2 'version 4'
+check "a restore keeps the version" head_has restored.2 "version $top_version"
 restores 1 && head_has restored.1 'seq 0' && ! head_has restored.1 'version .*'
 ok $? "a restore in state format 1 drops it"
 
@@ -37,7 +38,7 @@ if ! build_release a8125e34; then
 	done_testing
 fi
 check "the old release refuses a restored database" \
-	exits 1 'has format 6' "$old/pbftd" --dump-head --db restored.2 --service mvcc
+	exits 1 "$too_new" "$old/pbftd" --dump-head --db restored.2 --service mvcc
 "$old/pbftd" --dump-head --check --db restored.1 --service mvcc >out
 ok $? "it opens one that was restored in state format 1"
 check "it finds the values there" has_value "$old" restored.1
@@ -80,7 +81,7 @@ stop 0
 run_with "$old" 0
 check "a machine can return to that release meanwhile" votes 0
 for n in 0 1 3; do stop $n && run_with "$bin" $n && votes $n; done
-for n in 0 1 2 3; do check "after the last upgrade, machine $n gets version 4" has_version $n; done
+for n in 0 1 2 3; do check "after the last upgrade, machine $n gets version $top_version" has_version $n; done
 
 ctl invite "$(machine 4)" && pbftctl join "$(bundle 4)" --userspace --dir m4 >command.4 &&
 	run_with "$oldest" 4
@@ -94,7 +95,7 @@ check "an upgrade cures that" within 120 ctl doctor "$(db 0)" --time 1
 for n in $(seq 40); do app put more "$n"; done
 stop 3
 run_with "$old" 3
-check "the old release refuses the database" logs 3 'has format 6'
+check "the old release refuses the database" logs 3 "$too_new"
 within 120 gone "$(cat pid.3)"
 find "$(db 3)" -maxdepth 1 -type f -delete
 : >log.3
@@ -106,5 +107,5 @@ run_with "$bin" 3
 check "the new release fetches that state" votes 3
 stop 3
 check "the fetched state keeps the old release out too" \
-	exits 1 'has format 6' "$old/pbftd" --dump-head --db "$(db 3)" --service mvcc
+	exits 1 "$too_new" "$old/pbftd" --dump-head --db "$(db 3)" --service mvcc
 done_testing

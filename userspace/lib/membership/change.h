@@ -18,6 +18,7 @@
 
 #include "lib/config/cluster.h"
 #include "lib/crypto/sign.h"
+#include "lib/ops/cluster_versions.h"
 
 /* These functions return 0, -ENOMEM, or -EINVAL with an error message in @why. */
 #define PBFT_REFUSAL_MAX	256
@@ -68,7 +69,6 @@ int pbft_change_verify(const struct pbft_change *ch, const struct pbft_cluster *
 /* ---- steps.c: applying a change ------------------------------------------------------ */
 
 const struct pbft_step_kind *pbft_step_kind(const char *name);
-#define PBFT_VERSION_NAMES	4	/* the first cluster version with clients' names and Retain */
 /* Return the cluster version that the steps of @ch need. */
 u32 pbft_change_version(const struct pbft_change *ch);
 /*

@@ -267,7 +267,7 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 
 	for (u32 i = 0; i < ch->n_steps; i++)
 		drops |= ch->steps[i].kind == pbft_step_kind("drop");
-	if (m->version < PBFT_VERSION_ROLES && pbft_change_edits_rules(ch))
+	if (m->version < PBFT_SINCE_ROLES && pbft_change_edits_rules(ch))
 		return pbft_refusal(why, "roles need cluster version 3, which begins once every voter is up, runs this release and has state format 2 (pbftd --migrate): see the voters' logs");
 	if (m->version < pbft_change_version(ch))
 		return pbft_refusal(why, "names and Retain need cluster version 4, which begins once every voter is up, runs this release and has state format 2: see pbftctl doctor");

@@ -15,7 +15,6 @@
 #include "lib/util/buf.h"
 #include "roles.h"
 
-#define PBFT_VERSION_ROLES	3		/* the first cluster version with roles */
 #define PBFT_RULES_MAX		(256u << 10)	/* max. bytes of the text */
 #define PBFT_NO_ROLE		"all"		/* what "assign" takes to lift the restriction */
 #define PBFT_PREFIX_TEXT_SIZE	(3 * PBFT_ROLE_PREFIX_MAX + 1)

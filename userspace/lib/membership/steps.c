@@ -461,8 +461,8 @@ u32 pbft_change_version(const struct pbft_change *ch)
 	for (const struct pbft_step *s = ch->steps; s < ch->steps + ch->n_steps; s++)
 		if (rule_of(s)->take == step_name ||
 		    (rule_of(s)->take == step_set && is_setting(s->arg[0], "Retain")))
-			return PBFT_VERSION_NAMES;
-	return pbft_change_edits_rules(ch) ? PBFT_VERSION_ROLES : 0;
+			return PBFT_SINCE_NAMES;
+	return pbft_change_edits_rules(ch) ? PBFT_SINCE_ROLES : 0;
 }
 
 static bool needs_epoch(const struct pbft_step *step)

@@ -219,7 +219,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 		return;
 	a->safe_seq = pbft_announce_safe_seq(&app->announce);
 	check_store(app, execute(app, head, reqs, count, tentative));
-	if (app->backend->old_module && app->st->apply->version >= PBFT_VERSION_PROPOSED_TIME)
+	if (app->backend->old_module && app->st->apply->version >= PBFT_SINCE_PROPOSED_TIME)
 		fail(app, "the loaded module is too old for the cluster's version: load that of this release");
 	if (!failed(app))
 		pbft_attest_answer(app->st, reqs, count, &app->open->results);

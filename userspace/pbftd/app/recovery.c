@@ -227,7 +227,7 @@ void pbft_recovery_moved(struct pbft_recovery *r)
 static u64 schedule_time(struct pbft_recovery *r, u64 now, u64 wall)
 {
 	const struct pbft_apply *a = r->st->apply;
-	const u64 time = a && a->version >= PBFT_VERSION_PROPOSED_TIME && a->time ? a->time :
+	const u64 time = a && a->version >= PBFT_SINCE_PROPOSED_TIME && a->time ? a->time :
 										   r->st->head.time;
 
 	if (time != r->time || !r->time_at) {

@@ -313,7 +313,7 @@ struct pbft_daemon_extra pbft_self_check_extra(const struct pbft_self_check *c)
 		pbft_store_enabled_version(c->store, NULL, &version);
 	return (struct pbft_daemon_extra){
 		.version = cpu_to_le32(version),
-		.version_max = cpu_to_le32(b && b->old_module ? PBFT_VERSION_PROPOSED_TIME - 1 :
+		.version_max = cpu_to_le32(b && b->old_module ? PBFT_SINCE_PROPOSED_TIME - 1 :
 								PBFT_CLUSTER_VERSION_MAX),
 		.retain = cpu_to_le64(file ? file->retain : 0),
 		.retain_option = cpu_to_le64(c->o->retain_given ? c->o->retain ?: PBFT_RETAIN_FOREVER : 0),
@@ -343,7 +343,8 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 			       (program->binary ? PBFT_DF_PROGRAM_BINARY : 0));
 	if (file)
 		r->flags |= cpu_to_le32(file->state_format == 2 ? PBFT_DF_FORMAT_2 : PBFT_DF_FORMAT_1);
-	if (c->store && !pbft_apply_cluster_version(c->store, &version) && version.active >= 3)
+	if (c->store && !pbft_apply_cluster_version(c->store, &version) &&
+	    version.active >= PBFT_SINCE_UNANIMOUS)
 		r->flags |= cpu_to_le32(PBFT_DF_VERSION_3);
 	if (c->store && pbft_service_of(c->store)->retain && !c->o->retain_given &&
 	    !(file && file->retain))

@@ -36,10 +36,10 @@ static int offers_migration(struct pbft_proposal *p, const struct pbft_cluster_v
 	 * The voters have agreed on state format 2, and the store switches to it at its next
 	 * commit. Commit now, because an idle cluster may not reach a checkpoint for a long time.
 	 */
-	if (is->active >= PBFT_VERSION_SUMMED)
+	if (is->active >= PBFT_SINCE_SUMMED)
 		return pbft_store_commit(st);
 	for (u32 id = 0; id < p->backend->voters.n; id++)
-		expected |= is->offer[id] >= PBFT_VERSION_SUMMED;
+		expected |= is->offer[id] >= PBFT_SINCE_SUMMED;
 	ready = expected ? pbft_format_prepare(st, PREPARE_STEP) : 0;
 	if (expected && !ready)
 		p->task->due = min(p->task->due, now + 2 * PREPARE_STEP);
@@ -80,7 +80,7 @@ static int propose_highest(struct pbft_proposal *p, const struct pbft_cluster_ve
 	if (err)
 		return err;
 	/* Name each version, because a script may wait for one that a new cluster passes at once. */
-	for (next = max_t(u32, l->enabled + 1, PBFT_VERSION_UNANIMOUS); l->looked && next <= enabled; next++)
+	for (next = max_t(u32, l->enabled + 1, PBFT_SINCE_UNANIMOUS); l->looked && next <= enabled; next++)
 		pbft_log(LOG_NOTICE, "the cluster version is now %u; older releases can no longer use this database",
 			 next);
 	l->looked = true;
@@ -92,7 +92,7 @@ static int propose_highest(struct pbft_proposal *p, const struct pbft_cluster_ve
 			    "load the module of this release", now);
 		return 0;
 	}
-	next = max_t(u32, enabled + 1, PBFT_VERSION_UNANIMOUS);
+	next = max_t(u32, enabled + 1, PBFT_SINCE_UNANIMOUS);
 	p->value = PBFT_CLUSTER_VERSION_MAX;
 	for (u32 id = 0; id < b->voters.n; id++) {
 		lacking |= (u64)(p->announce->version[id] < next) << id;
@@ -133,14 +133,14 @@ static int propose(struct pbft_proposal *p, u64 now)
 		return ret;
 	if (st->summed)
 		return propose_highest(p, &is, now);
-	if (is.active < PBFT_VERSION_PACKED) {
+	if (is.active < PBFT_SINCE_PACKED) {
 		if (st->opts.migrate)
 			log_waiting(p, "the migration to state format 2", lacking, MUST_UPGRADE, now);
 		ret = !lacking && (st->apply->wants_cluster_version || st->opts.migrate);
-		p->value = PBFT_VERSION_PACKED;
+		p->value = PBFT_SINCE_PACKED;
 	} else {
 		ret = offers_migration(p, &is, now);
-		p->value = PBFT_VERSION_SUMMED;
+		p->value = PBFT_SINCE_SUMMED;
 	}
 	flags = st->opts.migrate && !st->summed ? PBFT_VOTE_PENDING : 0;
 	if (ret <= 0)

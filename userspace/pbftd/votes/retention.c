@@ -57,7 +57,7 @@ static int execute(struct pbft_op *op, const struct pbft_ballot *b)
 
 	if (err)
 		return err;
-	return s->retain && version >= PBFT_VERSION_RETENTION ? s->retain(op, b) :
+	return s->retain && version >= PBFT_SINCE_RETENTION ? s->retain(op, b) :
 								pbft_vote_refuse(op);
 }
 
@@ -187,7 +187,7 @@ static int propose(struct pbft_proposal *p, u64 now)
 		      pbft_store_enabled_version(p->st, NULL, &version);
 		if (err)
 			return err;
-		if (version >= PBFT_VERSION_RETENTION)
+		if (version >= PBFT_SINCE_RETENTION)
 			choose(p, &h, now);
 		r->sampled_at = now;
 	}

@@ -75,6 +75,6 @@ static int propose(struct pbft_proposal *p, u64 now)
 }
 
 const struct pbft_vote_kind pbft_service_version_vote = {
-	.magic = PBFT_VERSION_MAGIC, .execute = pbft_service_version_offer,
+	.magic = PBFT_SERVICE_VERSION_MAGIC, .execute = pbft_service_version_offer,
 	.size = sizeof(struct pbft_upgrade), .propose = propose,
 };

@@ -16,7 +16,7 @@ static int propose(struct pbft_proposal *p, u64 now)
 	u64 voted;
 	int err;
 
-	if (agreed <= clock + PBFT_TIME_LEAD_MAX || p->st->apply->version < PBFT_VERSION_PROPOSED_TIME)
+	if (agreed <= clock + PBFT_TIME_LEAD_MAX || p->st->apply->version < PBFT_SINCE_PROPOSED_TIME)
 		return 0;
 	err = pbft_wall_clock_get(p->st, agreed, &w);
 	voted = w.epoch == p->backend->epoch ? w.vote[p->backend->self] : 0;

@@ -41,7 +41,7 @@ int mvcc_attached_start(struct mvcc *m, struct mvcc_attached *a, u64 lease, stru
 	a->lease = lease;
 	from.len -= after;
 	err = mvcc_scan(m, &a->pairs, mvcc_attached_key(&a->from, lease, from), PREFIX);
-	a->pairs.inclusive = !after || !m->v3;
+	a->pairs.inclusive = !after || !mvcc_has(m, LONG_KEYS);
 	return err;
 }
 
@@ -50,7 +50,7 @@ int mvcc_attached_next(struct mvcc *m, struct mvcc_attached *a, struct pbft_slic
 	MDB_val k, v;
 	int ret = pbft_pairs_next(&a->pairs, &k, &v);
 
-	if (!ret && m->v3 && a->from.b[0] == MVCC_ATTACHED) {
+	if (!ret && mvcc_has(m, LONG_KEYS) && a->from.b[0] == MVCC_ATTACHED) {
 		pbft_pairs_end(&a->pairs);
 		mvcc_lease_key(&a->from, MVCC_ATTACHED_LONG, a->lease);
 		ret = mvcc_scan(m, &a->pairs, &a->from, PREFIX) ?: pbft_pairs_next(&a->pairs, &k, &v);

@@ -39,7 +39,7 @@ static int load(struct mvcc *m, struct census *c)
 	if (err)
 		return err;
 	/* A count from before cluster version 4 includes the keys that a large deletion covers. */
-	if (m->v4 && r.left > FLAGS_AT && !(r.p[FLAGS_AT] & UNCOVERED))
+	if (mvcc_has(m, DELETION_QUEUE) && r.left > FLAGS_AT && !(r.p[FLAGS_AT] & UNCOVERED))
 		return mvcc_census_drop(m) ?: -ENOENT;
 	err = mvcc_load_numbers(m, mvcc_key(&k, MVCC_CORRECTION), &c->correction, 1);
 	if (err && err != -ENOENT)
@@ -62,7 +62,7 @@ static int store(struct mvcc *m, const struct census *c)
 
 	mvcc_put(&w, c->deadline, 8);
 	mvcc_put(&w, c->keys - c->correction, 8);
-	mvcc_put(&w, (c->complete ? COMPLETE : 0) | (m->v4 ? UNCOVERED : 0), 1);
+	mvcc_put(&w, (c->complete ? COMPLETE : 0) | (mvcc_has(m, DELETION_QUEUE) ? UNCOVERED : 0), 1);
 	mvcc_put_range(&w, c->range.key, c->range.end);
 	mvcc_put_string(&w, c->first);
 	mvcc_put_string(&w, c->next);
@@ -87,7 +87,7 @@ static int count_some(struct mvcc *m, struct census *c)
 		return ret;
 	while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0 && work < MVCC_PAGE_WORK) {
 		work += w.work;
-		if ((m->v4 ? mvcc_exists(m, key, &v) : v.version) && !c->keys++)
+		if ((mvcc_has(m, DELETION_QUEUE) ? mvcc_exists(m, key, &v) : v.version) && !c->keys++)
 			c->first = mvcc_keep(first, key);
 	}
 	if (ret > 0)

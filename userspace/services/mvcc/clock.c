@@ -48,7 +48,7 @@ static int advance(struct mvcc *m, const struct pbft_tick *tick)
 
 	if (err && err != -ENOENT)
 		return err;
-	if (m->v4) {
+	if (mvcc_has(m, SLEEPING_CLOCK)) {
 		time ^= m->meta.phase << PBFT_TICK_TIME_BITS;
 		if (time > PBFT_TICK_TIME_MAX)
 			return 0;
@@ -142,9 +142,9 @@ int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick)
 		op->st->apply->batch_ticked = true;
 		err = err ?: mvcc_expire_leases(&m) ?: mvcc_expire_uploads(&m) ?:
 		      mvcc_census_expire(&m) ?: mvcc_compact_full_store(&m) ?:
-		      mvcc_purge(&m, PURGE_EVENTS + (m.v4 ? m.events : 0));
+		      mvcc_purge(&m, PURGE_EVENTS + (mvcc_has(&m, EVENT_SEQUENCE) ? m.events : 0));
 	}
-	return err ?: (m.v4 ? end_tick(&m) : 0) ?: mvcc_end(&m);
+	return err ?: (mvcc_has(&m, SLEEPING_CLOCK) ? end_tick(&m) : 0) ?: mvcc_end(&m);
 }
 
 /* Once a voter has reported in a sleep, all do, so that the reports of a quorum are recent. */

@@ -77,7 +77,7 @@ int mvcc_compact_full_store(struct mvcc *m)
 	struct mvcc_event e;
 	int err;
 
-	if (!m->v3 || m->meta.compacted != m->revision || !mvcc_is_full(m))
+	if (!mvcc_has(m, FULL_STORE) || m->meta.compacted != m->revision || !mvcc_is_full(m))
 		return 0;
 	err = mvcc_event(m, (struct mvcc_pos){ m->revision, 0 }, &e);
 	/* The end of a large lease may begin with such an event too, but has further ones. */
@@ -170,7 +170,7 @@ int mvcc_purge_after(struct mvcc *m, u64 before)
 	u32 events = min_t(u64, steps, MVCC_PACK_MAX / PURGE_EVERY) * 2 * PURGE_EVERY;
 	int err;
 
-	if (m->v4 && m->events)
+	if (mvcc_has(m, EVENT_SEQUENCE) && m->events)
 		events += m->events - min_t(u64, m->events, m->revision - before) +
 			  (written > PURGE_BYTES / (2 * PURGE_EVERY) ? 2 * PURGE_EVERY : 0);
 	if (!events || !pbft_budget_may_clean(pbft_op_budget(m->op)))

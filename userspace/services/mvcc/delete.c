@@ -38,7 +38,7 @@ static int delete_now(struct mvcc *m, struct mvcc_range rest)
 	int ret;
 
 	while (!(ret = take_key(m, &rest, buf, &key, &old)) && old.version) {
-		if (++m->deleted > PBFT_MVCC_KEYS_MAX && !m->v3)
+		if (++m->deleted > PBFT_MVCC_KEYS_MAX && !mvcc_has(m, LARGE_DELETIONS))
 			return PBFT_MVCC_TOO_MANY_KEYS;
 		ret = mvcc_charge_work(m, MVCC_WRITE + mvcc_key_work(key.len)) ?:
 		      mvcc_append(m, key, &old, NULL, 0);
@@ -92,7 +92,7 @@ int mvcc_delete_range(struct mvcc *m, const struct mvcc_range *range)
 	u64 keys;
 	int ret;
 
-	if (!m->v3 || !range->end.len || m->deleted_many)
+	if (!mvcc_has(m, LARGE_DELETIONS) || !range->end.len || m->deleted_many)
 		return delete_now(m, rest);
 	ret = mvcc_census_take(m, &rest, buf, &keys);
 	if (!ret)

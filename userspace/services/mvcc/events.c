@@ -394,7 +394,8 @@ static int check_start(struct mvcc *m, const struct poll *p, u64 *resume)
 
 static bool decode_poll(const struct mvcc *m, struct mvcc_reader *r, struct poll *p, u64 *digest)
 {
-	const u32 known = PBFT_MVCC_PREV_KV | MVCC_NO_WAIT | (m->v4 ? MVCC_LIST_DELETED | MVCC_WITNESS : 0);
+	const u32 known = PBFT_MVCC_PREV_KV | MVCC_NO_WAIT |
+			  (mvcc_has(m, DELETION_QUEUE) ? MVCC_LIST_DELETED | MVCC_WITNESS : 0);
 
 	p->flags = mvcc_get(r, 1);
 	p->from = mvcc_get_pos(r);
@@ -405,7 +406,7 @@ static bool decode_poll(const struct mvcc *m, struct mvcc_reader *r, struct poll
 		p->witness = mvcc_get(r, 8);
 		p->fingerprint = mvcc_get(r, 8);
 	}
-	*digest = m->v3 && r->left ? mvcc_get(r, 8) : 0;
+	*digest = mvcc_has(m, ROLES) && r->left ? mvcc_get(r, 8) : 0;
 	if (p->flags & MVCC_LIST_DELETED && r->left) {
 		p->end = p->from;
 		p->until = mvcc_get(r, 4);

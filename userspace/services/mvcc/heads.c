@@ -129,7 +129,7 @@ static int check_bound(struct mvcc *m, struct pbft_slice bound)
 /* The end of an empty range is ignored, because it may lie among keys that the client cannot read. */
 int mvcc_check_truncation(struct mvcc *m, const struct mvcc_range *range)
 {
-	if (!m->v3 || m->key_max > PBFT_MVCC_KEY_MAX)
+	if (!mvcc_has(m, LONG_KEYS) || m->key_max > PBFT_MVCC_KEY_MAX)
 		return 0;
 	return check_bound(m, range->key) ?:
 	       mvcc_cmp(range->end, range->key) > 0 ? check_bound(m, range->end) : 0;

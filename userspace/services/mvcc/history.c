@@ -90,9 +90,9 @@ struct mvcc_key *mvcc_event_key(struct mvcc_key *k, struct mvcc_pos pos, bool in
 int mvcc_find_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_key *k, struct mvcc_event *e)
 {
 	MDB_val value;
-	int err = mvcc_load(m, mvcc_event_key(k, pos, m->v4), &value);
+	int err = mvcc_load(m, mvcc_event_key(k, pos, mvcc_has(m, EVENT_SEQUENCE)), &value);
 
-	if (err == -ENOENT && m->v4)
+	if (err == -ENOENT && mvcc_has(m, EVENT_SEQUENCE))
 		err = mvcc_load(m, mvcc_event_key(k, pos, false), &value);
 	return err ?: mvcc_decode_event(m, &(MDB_val){ k->len, k->b }, &value, e);
 }
@@ -249,7 +249,7 @@ static int store_event(struct mvcc *m, struct pbft_slice key, const struct mvcc_
 	int err = find_jump(m, old, &e.jump);
 
 	mvcc_encode_event(&w, &e);
-	mvcc_event_key(&k, v->pos, m->v4);
+	mvcc_event_key(&k, v->pos, mvcc_has(m, EVENT_SEQUENCE));
 	err = err ?: pbft_op_put_new(m->op, k.b, k.len, record, w.len);
 	err = min(err, 0);
 	for (u32 at = held; !err && at < v->vlen; at += MVCC_PIECE) {
@@ -275,8 +275,8 @@ static int store_version(struct mvcc *m, struct pbft_slice key, const struct mvc
 	mvcc_offer_write(m, key, v, value);
 	m->events++;
 	/* From cluster version 4 on, a count leaves out the keys that a large deletion covers. */
-	existed = m->v4 ? mvcc_exists(m, key, old) : old->version;
-	if (m->v3 && existed != !!v->version)
+	existed = mvcc_has(m, DELETION_QUEUE) ? mvcc_exists(m, key, old) : old->version;
+	if (mvcc_has(m, LARGE_DELETIONS) && existed != !!v->version)
 		err = mvcc_census_note(m, key, v->version);
 	return err ?: mvcc_lease_move(m, key, old->lease, v->lease);
 }

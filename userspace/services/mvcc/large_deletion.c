@@ -123,7 +123,7 @@ int mvcc_deletion_begin(struct mvcc *m, const struct mvcc_range *range, u64 leas
 	pbft_recent_all_changed(st);
 	if (st->apply->waiters)
 		pbft_waiters_wake_all(st->apply->waiters);
-	return (m->v4 ? mvcc_census_drop(m) : 0) ?: mvcc_head(m, first, &v) ?:
+	return (mvcc_has(m, DELETION_QUEUE) ? mvcc_census_drop(m) : 0) ?: mvcc_head(m, first, &v) ?:
 	       mvcc_append_deferred(m, d, first, &v) ?: save(m, d);
 }
 

@@ -53,7 +53,7 @@ static bool is_ending(const struct mvcc *m, u64 id)
 
 int mvcc_lease_check(struct mvcc *m, u64 id)
 {
-	const u64 most = m->v3 ? PBFT_MVCC_LEASE_KEYS_MAX : PBFT_MVCC_KEYS_MAX;
+	const u64 most = mvcc_has(m, LARGE_DELETIONS) ? PBFT_MVCC_LEASE_KEYS_MAX : PBFT_MVCC_KEYS_MAX;
 	struct mvcc_lease l;
 
 	return mvcc_lease_find(m, id, &l) ?: l.keys < most ? 0 : PBFT_MVCC_LEASE_FULL;
@@ -339,7 +339,7 @@ static int expire_fairly(struct mvcc *m, u64 oldest)
 	u32 version;
 	int err = pbft_store_enabled_version(m->op->st, NULL, &version);
 
-	if (err || version < PBFT_VERSION_MVCC_LIMITS)
+	if (err || version < PBFT_SINCE_FAIR_EXPIRY)
 		return err;
 	for (u64 share = 1; !err && done != before; share *= 2) {
 		before = done;

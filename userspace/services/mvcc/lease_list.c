@@ -28,7 +28,7 @@ static bool has_room(struct mvcc *m, struct page *p, size_t size)
 {
 	if (p->refusal || m->out->len + 4 + size > m->out->cap)
 		return false;
-	p->refusal = m->op->read && !m->v3 ? 0 : mvcc_charge_v3(m, MVCC_STEP);
+	p->refusal = m->op->read && !mvcc_has(m, BUDGETS) ? 0 : mvcc_charge_v3(m, MVCC_STEP);
 	return !p->refusal;
 }
 
@@ -83,7 +83,7 @@ static int write_keys(struct mvcc *m, u64 id, struct pbft_slice from)
 	pbft_pairs_end(&a.pairs);
 	ret = end_page(m, &p, ret);
 	/* The client may continue after this key. An older one ignores it, and starts over. */
-	if (ret == MVCC_BUSY && p.covered && m->v4)
+	if (ret == MVCC_BUSY && p.covered && mvcc_has(m, DELETION_QUEUE))
 		mvcc_put_string(m->out, p.passed);
 	return ret;
 }

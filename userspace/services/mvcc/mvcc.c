@@ -52,7 +52,7 @@ int mvcc_execute(const struct pbft_service_ops *s, struct pbft_op *op)
 	ret = mvcc_begin(&m, op);
 	if (ret)
 		return ret;
-	if (magic == MVCC_MAGIC_LONG && !m.v3)
+	if (magic == MVCC_MAGIC_LONG && !mvcc_has(&m, LONG_KEYS))
 		return mvcc_kv_execute(op);
 	if (magic == MVCC_MAGIC_LONG)
 		m.key_max = PBFT_MVCC_LONG_KEY_MAX;

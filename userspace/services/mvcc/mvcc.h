@@ -12,6 +12,7 @@
 
 #include "apply/service.h"
 #include "lib/membership/roles.h"
+#include "lib/ops/cluster_versions.h"
 #include "lib/ops/mvcc.h"
 
 extern const struct pbft_service_ops pbft_service_mvcc;
@@ -92,7 +93,7 @@ struct mvcc_deletion {
 struct mvcc {
 	struct pbft_op *op;
 	struct pbft_kv_writer *out;
-	bool v3, v4;		/* the rules of these cluster versions apply */
+	u32 version;		/* the cluster version whose rules apply */
 	u32 key_max;		/* the longest key that this operation can name */
 	struct mvcc_meta meta;
 	bool meta_changed;
@@ -117,16 +118,19 @@ struct mvcc {
 	struct mvcc_deletion deletion[MVCC_DELETIONS];
 };
 
+/* Does the rule PBFT_SINCE_@rule apply to this operation? */
+#define mvcc_has(m, rule)	((m)->version >= PBFT_SINCE_##rule)
+
 /* Does the lease clock sleep? It may then be up to PBFT_SLEEP_MAX behind. */
 static inline bool mvcc_clock_sleeps(const struct mvcc *m)
 {
-	return m->v4 && m->meta.phase % 2;
+	return mvcc_has(m, SLEEPING_CLOCK) && m->meta.phase % 2;
 }
 
 /* From cluster version 4 on, no result has the revision of the snapshot that was restored. */
 static inline bool mvcc_must_jump(const struct mvcc *m)
 {
-	return m->v4 && m->restored != m->meta.restored;
+	return mvcc_has(m, RESTORE_JUMP) && m->restored != m->meta.restored;
 }
 
 /* The costs that count against a request's work limit. One unit of work is about 50 ns. */
@@ -359,7 +363,7 @@ static inline bool mvcc_is_deleting(const struct mvcc *m)
 /* Can another large deletion begin? */
 static inline bool mvcc_may_defer(const struct mvcc *m)
 {
-	return m->deletions < (m->v4 ? MVCC_DELETIONS : 1);
+	return m->deletions < (mvcc_has(m, DELETION_QUEUE) ? MVCC_DELETIONS : 1);
 }
 
 /*

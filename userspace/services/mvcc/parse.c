@@ -115,7 +115,7 @@ int mvcc_parse(const struct mvcc *m, struct mvcc_requests *rq, struct mvcc_reade
 	rq->count = 0;
 	rq->path = 0;
 	rq->key_max = m->key_max;
-	rq->long_lists = m->v4;
+	rq->long_lists = mvcc_has(m, LONG_LISTS);
 	for (u32 packed = 0; !ret && (r->left || !packed); packed++)
 		ret = packed == MVCC_PACK_MAX ? PBFT_MVCC_TOO_MANY_OPS : parse_request(rq, r, 0);
 	return ret;

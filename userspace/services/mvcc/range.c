@@ -77,7 +77,8 @@ int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
 {
 	const size_t start = m->out->len;
 	/* Leave room for the key at which the next page starts. */
-	const size_t tail = 4 + (m->v3 && q->range.end.len ? PBFT_MVCC_LONG_KEY_MAX : m->key_max);
+	const bool long_keys = mvcc_has(m, LONG_KEYS) && q->range.end.len;
+	const size_t tail = 4 + (long_keys ? PBFT_MVCC_LONG_KEY_MAX : m->key_max);
 	struct mvcc_walk walk;
 	struct page p = { .q = q, .end = m->out->cap - reserve - tail, .walk = &walk };
 	const u32 budget = m->budget;

@@ -151,8 +151,7 @@ int mvcc_init(struct mvcc *m, struct pbft_op *op)
 	memset(m, 0, offsetof(struct mvcc, deletion));
 	m->op = op;
 	m->out = &op->result;
-	m->v3 = version >= PBFT_VERSION_MVCC_LIMITS;
-	m->v4 = version >= PBFT_VERSION_MVCC_SCALE;
+	m->version = version;
 	m->key_max = PBFT_MVCC_KEY_MAX;
 	m->revision = 1;
 	m->budget = MVCC_PAGE_WORK;
@@ -174,8 +173,8 @@ static u64 revision_after_restore(const struct mvcc *m, u64 last)
 	/* The earlier rule got ahead of the time by 2^32 with each restore. */
 	const u64 lead = 1ull << 40;
 
-	if (!m->v4)
-		return max(last + (1ull << 32), m->v3 ? brief : micros);
+	if (!mvcc_has(m, RESTORE_JUMP))
+		return max(last + (1ull << 32), mvcc_has(m, SHORT_REVISIONS) ? brief : micros);
 	if (last < brief + lead && !(m->restored & PBFT_ORIGIN_EARLY))
 		return brief + lead;
 	return last < micros + lead ? micros + lead : last + brief + lead;

@@ -14,7 +14,7 @@
 int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
 {
 	const u64 start = mvcc_get(r, 8);
-	const bool has_range = m->v3 && r->left;
+	const bool has_range = mvcc_has(m, ROLES) && r->left;
 	struct mvcc_range range;
 	u64 resume = m->meta.compacted;
 	u32 version;
@@ -34,7 +34,7 @@ int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
 	mvcc_put(m->out, m->meta.compacted, 8);
 	mvcc_put(m->out, m->op->st->used, 8);
 	mvcc_put(m->out, ret ? resume : 0, 8);
-	if (version >= PBFT_VERSION_MVCC_LIMITS)
+	if (version >= PBFT_SINCE_FULL_STORE)
 		mvcc_put(m->out, mvcc_is_full(m), 1);
 	if (m->op->role)
 		mvcc_put(m->out, m->op->role->digest, 8);

@@ -71,7 +71,7 @@ int mvcc_charge_v3(struct mvcc *m, u32 work)
 
 bool mvcc_is_large_deletion(const struct mvcc *m, u64 work)
 {
-	return m->v3 && work > DELETION_WORK;
+	return mvcc_has(m, LARGE_DELETIONS) && work > DELETION_WORK;
 }
 
 bool mvcc_tick_has_written(u64 work)

@@ -30,7 +30,7 @@ static void check_retention(struct doctor *d, u64 voters)
 	const struct pbft_daemon_extra *ours = EXTRA(d, d->s->self);
 	const __le64 wanted = ours->retain ?: ours->retain_option;
 	const u64 without = daemons_with(d, PBFT_DF_NO_RETAIN);
-	const char *remedy = d->admins && le32_to_cpu(ours->version) >= PBFT_VERSION_NAMES ?
+	const char *remedy = d->admins && le32_to_cpu(ours->version) >= PBFT_SINCE_NAMES ?
 		"Let the cluster decide, with \"pbftctl change set Retain=1h\" or Retain=forever. Or restart" :
 		"Restart";
 
@@ -59,7 +59,7 @@ static void check_time(struct doctor *d)
 	const u64 agreed = d->v->in->st.head.time;
 	const u64 skew = max_t(u64, d->v->in->cluster.cfg.clock_skew, PBFT_TIME_LEAD_MAX);
 	const bool built_in = !DAEMON(d, d->s->self)->program;
-	const bool handled = le32_to_cpu(EXTRA(d, d->s->self)->version) >= PBFT_VERSION_PROPOSED_TIME;
+	const bool handled = le32_to_cpu(EXTRA(d, d->s->self)->version) >= PBFT_SINCE_PROPOSED_TIME;
 	u64 latest = 0;
 
 	for_each_replica(id, d->reported)

@@ -204,7 +204,7 @@ static int write_bundles(const struct init *in)
 		hex_text(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
 	/* Earlier releases refuse a bundle with a time. They refuse these three cases anyway. */
 	if (in->from &&
-	    (in->retain || in->revision || in->snapshot.enabled >= PBFT_VERSION_PROPOSED_TIME))
+	    (in->retain || in->revision || in->snapshot.enabled >= PBFT_SINCE_PROPOSED_TIME))
 		b.time = clock_ns(CLOCK_REALTIME);
 	for (u32 i = 0; !rc && i < in->n; i++) {
 		memcpy(b.key, in->machine[i].key.key, sizeof(b.key));

@@ -316,7 +316,7 @@ static int register_client(struct invite *v, struct admin_session *s)
 	if (pbft_number_from_text(&number, v->name, U64_MAX))
 		failed(v->cmd, "warning: the name %s would be taken for an id, so the client has only its id, %u",
 		       v->name, id);
-	else if (version >= PBFT_VERSION_NAMES)
+	else if (version >= PBFT_SINCE_NAMES)
 		sprintf(name, " name %u %s", id, v->name);
 	if (!v->role)
 		return submit_step(v, s, "client %u %s%s", id, v->key.public_key, name);

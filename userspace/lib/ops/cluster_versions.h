@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * All cluster versions, and the rules that begin with each. Code follows a rule if the version is at
+ * least its PBFT_SINCE_* number. Documentation/internals/cluster-version.rst describes the rules.
+ */
+#ifndef PBFT_LIB_OPS_CLUSTER_VERSIONS_H
+#define PBFT_LIB_OPS_CLUSTER_VERSIONS_H
+
+enum {
+	PBFT_SINCE_PACKED = 1,		/* a request may carry several operations */
+
+	PBFT_SINCE_SUMMED = 2,		/* state format 2; only pbftd --migrate votes for it */
+
+	PBFT_SINCE_UNANIMOUS = 3,	/* a version needs all voters, and has a database format */
+	PBFT_SINCE_BUDGETS = 3,		/* each client key has a budget; stored results are bounded */
+	PBFT_SINCE_ROLES = 3,
+	PBFT_SINCE_RETENTION = 3,	/* the voters compact the history */
+	PBFT_SINCE_LONG_KEYS = 3,
+	PBFT_SINCE_LARGE_DELETIONS = 3,
+	PBFT_SINCE_FAIR_EXPIRY = 3,	/* overdue leases are revoked by turns among their deadlines */
+	PBFT_SINCE_FULL_STORE = 3,	/* STATUS reports a full store, and a compaction frees it */
+	PBFT_SINCE_SHORT_REVISIONS = 3,	/* a restore gives revisions of 14 digits */
+
+	PBFT_SINCE_EVENT_SEQUENCE = 4,	/* consecutive events share a page, and are purged by count */
+	PBFT_SINCE_SLEEPING_CLOCK = 4,	/* the lease clock needs no ticks while no lease is due */
+	PBFT_SINCE_DELETION_QUEUE = 4,	/* nobody waits for a large deletion; polls have a witness */
+	PBFT_SINCE_LONG_LISTS = 4,	/* a transaction may have longer lists */
+	PBFT_SINCE_RESTORE_JUMP = 4,	/* even a read after a restore has a new revision */
+	PBFT_SINCE_PROPOSED_TIME = 4,	/* an agreed time that is ahead has no effect */
+	PBFT_SINCE_NAMES = 4,		/* the cluster file has Retain and the clients' names */
+};
+
+/* The highest version that this release knows. The tests read it from this line. */
+#define PBFT_CLUSTER_VERSION_MAX 4
+
+#endif /* PBFT_LIB_OPS_CLUSTER_VERSIONS_H */
