@@ -134,7 +134,7 @@ static void put_cursor(void)
 }
 
 /* The fields of each operation. A digit is that many zeros, and those after '?' are optional. */
-static const char *const layouts[] = {
+static const char *const layouts[MVCC_OPCODES] = {
 	[PBFT_MVCC_COMPACT] = "v", [PBFT_MVCC_GRANT] = "l8", [PBFT_MVCC_RENEW] = "l",
 	[PBFT_MVCC_REVOKE] = "l", [PBFT_MVCC_LEASE] = "lK4", [PBFT_MVCC_LEASES] = "4",
 	[PBFT_MVCC_STATUS] = "v?r", [MVCC_OP_REQUESTS] = "q?qq", [MVCC_OP_UPLOAD] = "u",
@@ -170,8 +170,10 @@ static void put_field(char field)
 
 static void random_operation(void)
 {
-	const u8 opcode = random_below(ARRAY_SIZE(layouts));
+	u8 opcode = random_below(MVCC_OPCODES);
 
+	if (!layouts[opcode])
+		opcode = random_below(MVCC_OPCODES);
 	op[0] = one_in(3) ? MVCC_MAGIC_LONG : MVCC_MAGIC;
 	op[1] = layouts[opcode] ? opcode : MVCC_OP_REQUESTS;
 	w.len = 2;
@@ -203,7 +205,7 @@ static void fill(u32 world)
 	direct_open(1u << 30);
 	direct.ticking = false;
 	test_set_rules(direct.st, RULES);
-	pbft_store_enable_version(direct.st, 4);
+	pbft_store_enable_version(direct.st, PBFT_CLUSTER_VERSION_MAX);
 	CALL(PBFT_MVCC_GRANT, .lease = 1, .ttl = 1000 + world);
 	direct_execute(APP, (u8[18]) { MVCC_MAGIC, PBFT_MVCC_GRANT, 2 }, 18);
 	memcpy(&digest, direct_execute(APP, (u8[10]) { MVCC_MAGIC, PBFT_MVCC_STATUS }, 10).p + 35, 8);
@@ -270,8 +272,12 @@ int main(void)
 	const u32 steps = atoi(getenv("STEPS") ?: "0") ?: 30000;
 	struct outcome o[2] = { 0 };
 	bool all = true;
+	u32 unknown = 0;
 	u64 seed;
 
+	for (u32 opcode = 0; opcode < MVCC_OPCODES; opcode++)
+		unknown = mvcc_operations[opcode].run && !layouts[opcode] ? opcode : unknown;
+	ok(!unknown, "every operation of the service has a layout here (missing: %u)", unknown);
 	seed_random();
 	seed = random_state;
 	for (u32 world = 0; world < 2; world++) {

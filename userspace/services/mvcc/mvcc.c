@@ -2,34 +2,37 @@
 /* The entry point of the service mvcc, which dispatches operations by their opcode. */
 #include "mvcc.h"
 
-static const struct {
-	mvcc_handler *run;
-	bool reads;		/* the operation may be answered without being ordered */
-} operations[] = {
-	[PBFT_MVCC_COMPACT] = { mvcc_op_compact, false },
-	[PBFT_MVCC_GRANT] = { mvcc_op_grant, false },
-	[PBFT_MVCC_RENEW] = { mvcc_op_renew, false },
-	[PBFT_MVCC_REVOKE] = { mvcc_op_revoke, false },
-	[PBFT_MVCC_LEASE] = { mvcc_op_lease, true },
-	[PBFT_MVCC_LEASES] = { mvcc_op_leases, true },
-	[PBFT_MVCC_STATUS] = { mvcc_op_status, true },
-	[MVCC_OP_REQUESTS] = { mvcc_op_requests, true },
-	[MVCC_OP_UPLOAD] = { mvcc_op_upload, false },
-	[MVCC_OP_COMMIT] = { mvcc_op_commit, false },
-	[MVCC_OP_PAGE] = { mvcc_op_page, true },
-	[MVCC_OP_VALUE] = { mvcc_op_value, true },
-	[MVCC_OP_EVENTS] = { mvcc_op_events, true },
+const struct mvcc_operation mvcc_operations[MVCC_OPCODES] = {
+	[PBFT_MVCC_COMPACT] = { mvcc_op_compact, MVCC_FOR_WRITERS, MVCC_COST_FIXED },
+	[PBFT_MVCC_GRANT] = { mvcc_op_grant, MVCC_FOR_WRITERS, MVCC_COST_FIXED },
+	[PBFT_MVCC_RENEW] = { mvcc_op_renew, MVCC_FOR_WRITERS, MVCC_COST_FIXED },
+	[PBFT_MVCC_REVOKE] = { mvcc_op_revoke, MVCC_FOR_WRITERS, MVCC_COST_CHARGED },
+	[PBFT_MVCC_LEASE] = { mvcc_op_lease, MVCC_FOR_READERS, MVCC_COST_CHARGED },
+	[PBFT_MVCC_LEASES] = { mvcc_op_leases, MVCC_FOR_READERS, MVCC_COST_CHARGED },
+	[PBFT_MVCC_STATUS] = { mvcc_op_status, MVCC_FOR_READERS, MVCC_COST_FIXED },
+	[MVCC_OP_REQUESTS] = { mvcc_op_requests, MVCC_FOR_READERS, MVCC_COST_CHARGED },
+	[MVCC_OP_UPLOAD] = { mvcc_op_upload, MVCC_FOR_WRITERS, MVCC_COST_FIXED },
+	[MVCC_OP_COMMIT] = { mvcc_op_commit, MVCC_FOR_WRITERS, MVCC_COST_CHARGED },
+	[MVCC_OP_PAGE] = { mvcc_op_page, MVCC_FOR_READERS, MVCC_COST_PAGE },
+	[MVCC_OP_VALUE] = { mvcc_op_value, MVCC_FOR_READERS, MVCC_COST_FIXED },
+	[MVCC_OP_EVENTS] = { mvcc_op_events, MVCC_FOR_READERS, MVCC_COST_PAGE },
 };
 
 static int dispatch(struct mvcc *m, struct mvcc_reader *r)
 {
 	const u8 opcode = mvcc_get(r, 1);
+	const struct mvcc_operation *o = &mvcc_operations[opcode < MVCC_OPCODES ? opcode : 0];
 
-	if (opcode >= ARRAY_SIZE(operations) || !operations[opcode].run)
+	if (!o->run)
 		return PBFT_MVCC_MALFORMED;
-	if (m->op->read && !operations[opcode].reads)
+	if (m->op->read && o->access != MVCC_FOR_READERS)
 		return MVCC_ORDER;
-	return (operations[opcode].reads ? 0 : mvcc_check_writer(m)) ?: operations[opcode].run(m, r);
+	if (m->op->role && o->access == MVCC_FOR_NO_ROLE)
+		return mvcc_deny(m, PBFT_ACCESS_WRITE, "with this operation", NULL);
+	/* A handler gets only the allowance that its row asks for. */
+	m->budget = o->cost == MVCC_COST_FIXED ? 0 : m->budget;
+	m->work_max = o->cost == MVCC_COST_CHARGED ? m->work_max : 0;
+	return (o->access == MVCC_FOR_WRITERS ? mvcc_check_writer(m) : 0) ?: o->run(m, r);
 }
 
 /* Begin the first revision after a restore. */

@@ -539,6 +539,27 @@ bool mvcc_has_history_to_purge(const struct mvcc *m);
 /* Decode the fields of the operation from @r, execute it, and append its result. */
 typedef int mvcc_handler(struct mvcc *m, struct mvcc_reader *r);
 
+struct mvcc_operation {
+	mvcc_handler *run;
+	/*
+	 * Which roles reach the handler. It must then check each key and lease that it touches, and
+	 * selftests/mvcc/test-isolation.c fails until it has a layout with which to try that.
+	 */
+	enum {
+		MVCC_FOR_NO_ROLE,	/* only clients without a role; it is always ordered */
+		MVCC_FOR_WRITERS,	/* roles with some write permission; it is always ordered */
+		MVCC_FOR_READERS,	/* all roles; it may be answered without being ordered */
+	} access;
+	enum {
+		MVCC_COST_FIXED,	/* the size of the operation bounds its work */
+		MVCC_COST_PAGE,		/* it stops scanning when m->budget is used up */
+		MVCC_COST_CHARGED,	/* it may also call mvcc_charge_work(), which can refuse it */
+	} cost;
+};
+
+#define MVCC_OPCODES	32
+extern const struct mvcc_operation mvcc_operations[MVCC_OPCODES];
+
 mvcc_handler mvcc_op_requests, mvcc_op_upload, mvcc_op_commit, mvcc_op_page, mvcc_op_value,
 	     mvcc_op_events, mvcc_op_compact, mvcc_op_grant, mvcc_op_renew, mvcc_op_revoke,
 	     mvcc_op_lease, mvcc_op_leases, mvcc_op_status;
