@@ -113,7 +113,7 @@ quick:
 try:
 	@scripts/deps.sh build
 	@$(MAKE) -s -j$(shell nproc) $(B)/lib/libpbft.so.0 \
-		$(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-service pbft-etcd)
+		$(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-service pbft-etcd byzantine-pbftd)
 	@PBFT_BIN=$(B)/bin scripts/try
 
 ## demo: replicate a log across four VMs, and kill the primary

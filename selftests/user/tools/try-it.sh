@@ -41,6 +41,25 @@ if command -v etcdctl >/dev/null; then
 else
 	skip "the etcdctl command that make try prints works" "there is no etcdctl"
 fi
+
+# The README's transcript. A line there may end early with "...", and counts may differ.
+# shellcheck disable=SC2317 # called by retry()
+repeats_transcript()
+{
+	sed -n 's/^pbft> //p' transcript | "$USER_TEST/scripts/try" 2>&1 | sed 's/[0-9]* of [0-9]*/N/' >out
+	grep -v '^pbft> ' transcript | sed 's/[0-9]* of [0-9]*/N/; s/ *\.\.\.$//' |
+		awk '(getline got <"out") <= 0 || substr(got, 1, length($0)) != $0 { exit 1 }'
+}
+sed -n '/^pbft> /,/^```/p' "$USER_TEST/README.md" | sed '$d' >transcript
+# doctor leaves its check of the results out if its daemon is too busy to answer at once.
+grep -q 'wrong results' transcript && retry 120 repeats_transcript
+ok $? "the README's transcript shows what make try prints" out
+awk -F '[|,] *' '/^\| `put` \|/ { print $3 + 0, $4 + 0 }' \
+	"$USER_TEST/Documentation/performance/machines.md" >figures
+read -r kernel user <figures
+check_is "the README's chart has the figures of its benchmark" \
+	"$(grep -c ">$kernel<\|>$user<" "$USER_TEST/Documentation/performance/machines.svg")" 2
+
 try 'get nothing'
 check "the exit status is that of the last command" [ $? -eq 1 ]
 try 'kill 9' 'put "half'
