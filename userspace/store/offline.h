@@ -52,5 +52,7 @@ struct pbft_mapping {
  * read.
  */
 int pbft_store_unmap_pages(struct pbft_store *st, struct pbft_mapping *map);
+/* Evict the database from the page cache where possible, so that later reads hit the disk. */
+void pbft_store_drop_cache(struct pbft_store *st);
 
 #endif /* PBFT_STORE_OFFLINE_H */

@@ -291,7 +291,7 @@ bool pbft_store_has_page(const struct pbft_store *st, u32 page,
 int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		       const struct pbft_log_head *head);
 
-/* ---- cleanup after damage (verify/sweep.c) ---------------------------------- */
+/* ---- cleanup after damage (verify/strays.c) --------------------------------- */
 
 /*
  * Remove, in the open transaction, the records that the page index does not list. Return 0, -EIO if
@@ -300,6 +300,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 int pbft_store_sweep(struct pbft_store *st);
 /* Does the page index have exactly as many entries as there are keys and sessions? */
 bool pbft_store_counts_match(struct pbft_store *st);
+int pbft_store_check_counts(struct pbft_store *st);	/* 0, or -EIO with st->err */
 
 /* ---- the disk (disk.c) ---------------------------------------------------------- */
 

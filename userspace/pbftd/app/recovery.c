@@ -15,6 +15,7 @@
 #include "lib/log/log.h"
 #include "recovery.h"
 #include "store/format.h"
+#include "store/offline.h"
 #include "store/verify/scrub.h"
 
 /* The pause between two steps of a proactive recovery, which leaves time to execute batches. */
@@ -178,7 +179,7 @@ int pbft_recovery_start(struct pbft_recovery *r, u64 now, bool scheduled)
 	if (err)
 		return err;
 	pbft_log(LOG_NOTICE, "proactive recovery begins%s", scheduled ? ", as scheduled" : "");
-	pbft_scrub_drop_cache(r->st);
+	pbft_store_drop_cache(r->st);
 	r->report.scheduled = scheduled;
 	r->scrub = false;
 	memset(r->skip, 0, sizeof(r->skip));

@@ -60,3 +60,15 @@ int pbft_store_unmap_pages(struct pbft_store *st, struct pbft_mapping *map)
 		return pbft_store_fail(st, "map the database", errno);
 	return 0;
 }
+
+/* Mapped pages cannot be evicted, so they are unmapped first. Dirty pages stay in the cache. */
+void pbft_store_drop_cache(struct pbft_store *st)
+{
+	struct pbft_mapping map = { 0 };
+	int fd;
+
+	find_mapping(st, &map);
+	madvise((void *)map.from, map.to - map.from, MADV_DONTNEED);
+	if (!mdb_env_get_fd(st->env, &fd))
+		posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+}

@@ -183,13 +183,6 @@ static int install_pages(struct pbft_install *in, u64 seq)
 	return err;
 }
 
-/* After all pages are installed, check that the index has one entry per key and session. */
-static int check_counts(struct pbft_store *st)
-{
-	return pbft_store_counts_match(st) ? 0 :
-	       pbft_store_damaged(st, "the index has entries without a key or session");
-}
-
 /* Mark the replaced pages as verified. */
 static void note_installed(const struct pbft_install *in)
 {
@@ -232,7 +225,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	old = st->head;
 	if (!err) {
 		pbft_undo_stop(st);
-		err = install_pages(&in, head->seq) ?: check_counts(st) ?:
+		err = install_pages(&in, head->seq) ?: pbft_store_check_counts(st) ?:
 		      pbft_store_update_tree(st);
 	}
 	if (!err && !pbft_digest_eq(&st->tree.root.digest, &target->root.digest)) {

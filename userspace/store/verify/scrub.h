@@ -18,13 +18,6 @@ enum pbft_scrub_damage {
 	PBFT_SCRUB_NODE = 4,	/* the stored digest of the page is wrong */
 };
 
-/* As pbft_store_get(), but read from the snapshot @s. */
-static inline int pbft_scrub_get(struct pbft_store *st, const struct pbft_snapshot *s,
-				 MDB_dbi dbi, const void *key, size_t klen, MDB_val *val)
-{
-	return pbft_store_view_get(st, &s->view, dbi, key, klen, val);
-}
-
 /*
  * Write and delete records in the open transaction. A repair is not a change of the state, so these
  * functions bypass the undo log.
@@ -42,6 +35,11 @@ bool pbft_scrub_tree(const struct pbft_snapshot *s);
  */
 int pbft_scrub_entries(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
 		       const struct pbft_tree_node *want, u64 *bytes);
+/* The same for the current state, and the digest that it should have. */
+int pbft_scrub_current(struct pbft_store *st, u32 page);
+/* Like pbft_scrub_entries(), but trust the stored digests of values and replies. */
+int pbft_scrub_digests(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
+		       const struct pbft_tree_node *want);
 /*
  * Check @page of the snapshot @s for damage. Return 0, a mask of enum pbft_scrub_damage, or -ENOMEM
  * with a message in st->err. *@bytes is set to the number of bytes checked.
@@ -54,25 +52,28 @@ enum pbft_scrub_table {
 	PBFT_SCRUB_SESSIONS,
 	PBFT_SCRUB_REPLIES,
 	PBFT_SCRUB_TABLES,
+	PBFT_SCRUB_INDEX,	/* only for a sweep; its strays are entries in the wrong page */
 };
 
 /* The position of a scan for strays: database records that no Merkle page lists in its index. */
 struct pbft_scrub_walk {
 	enum pbft_scrub_table table;
-	u8 key[PBFT_STATE_KEY_MAX];
+	u8 key[PBFT_LEAF_KEY_MAX];
 	u32 klen;		/* length of @key; 0 at the start of @table */
 };
 
+typedef void pbft_stray_fn(void *arg, u32 page, bool repaired);
+
 /**
- * pbft_scrub_strays() - check the next @max entries for any that the page index lacks
- * @bad: called with the page of each such entry (a stray) in the snapshot @s
+ * pbft_scrub_strays() - check the next @max entries of a table for any that the page index lacks
+ * @s: the snapshot to read, or NULL for the open transaction
+ * @bad: called with the page of each such entry (a stray); NULL deletes them from the transaction
  *
- * A stray is also removed from the current state if it is a stray there too, unless @st is
- * read-only. Return 1 if entries remain, 0 at the end, or a fatal -errno with st->err.
+ * A stray in a snapshot is also removed from the current state if it is a stray there too. Return 1
+ * if entries or tables remain, 0 at the end, or a fatal -errno with st->err.
  */
 int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
-		      struct pbft_scrub_walk *w, u32 max,
-		      void (*bad)(void *arg, u32 page, bool repaired), void *arg);
+		      struct pbft_scrub_walk *w, u64 max, pbft_stray_fn *bad, void *arg);
 
 /* One pass over the committed state, in which another thread may look for damage. */
 struct pbft_scrub_pass {
@@ -82,7 +83,6 @@ struct pbft_scrub_pass {
 	struct pbft_scrub_walk walk;
 	/* A read-only store that shares nothing with the real one but the LMDB environment. */
 	struct pbft_store reader;
-	struct pbft_snapshot state;	/* what @reader sees during a step */
 };
 
 /* Prepare a pass over the database of @st, which must outlive it. Return NULL without memory. */
@@ -108,8 +108,5 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 		      const void *data, u64 len);
 /* Rewrite the stored digests of @page and its siblings from the Merkle tree in memory. */
 int pbft_scrub_repair_node(struct pbft_store *st, u32 page);
-
-/* Evict the database from the page cache where possible, so that later reads hit the disk. */
-void pbft_scrub_drop_cache(struct pbft_store *st);
 
 #endif /* PBFT_STORE_VERIFY_SCRUB_H */

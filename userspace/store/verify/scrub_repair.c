@@ -39,7 +39,7 @@ static int compare_record(const struct repair *r, MDB_dbi dbi, const void *key, 
 			  const void *want, size_t wlen, struct record *rec)
 {
 	MDB_val copy, head;
-	int err = pbft_scrub_get(r->st, r->s, dbi, key, klen, &copy);
+	int err = pbft_store_view_get(r->st, &r->s->view, dbi, key, klen, &copy);
 
 	rec->in_snapshot = !err;
 	if (err && err != -ENOENT)
@@ -93,9 +93,15 @@ static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 
 /* ---- a session and its replies ---------------------------------------------------------- */
 
-static int repair_reply(const struct repair *r, u32 client, u64 t, u32 status,
-			const void *data, u32 len)
+struct reply_arg {
+	const struct repair *r;
+	u32 client;
+};
+
+static int repair_reply(void *arg, u64 t, u32 status, const void *data, u32 len)
 {
+	const struct reply_arg *a = arg;
+	const struct repair *r = a->r;
 	struct pbft_reply_rec *rec = malloc(sizeof(*rec) + len);
 	struct pbft_digest digest;
 	struct record now;
@@ -109,25 +115,13 @@ static int repair_reply(const struct repair *r, u32 client, u64 t, u32 status,
 	rec->status = cpu_to_le32(status);
 	memcpy(rec->digest, digest.b, sizeof(rec->digest));
 	memcpy(rec->data, data, len);
-	pbft_reply_key(key, client, t);
+	pbft_reply_key(key, a->client, t);
 	err = compare_record(r, r->st->reply, key, sizeof(key), rec, sizeof(*rec) + len, &now);
 	if (!err && (r->whole || (now.same && now.at_head)))
 		err = put_if_wrong(r, &now, r->st->reply, key, sizeof(key), rec,
 				   sizeof(*rec) + len);
 	free(rec);
 	return err;
-}
-
-struct reply_arg {
-	const struct repair *r;
-	u32 client;
-};
-
-static int each_reply(void *arg, u64 t, u32 status, const void *data, u32 len)
-{
-	const struct reply_arg *a = arg;
-
-	return repair_reply(a->r, a->client, t, status, data, len);
 }
 
 /* Set *@same if the client is still in the session that the entry @e describes. */
@@ -170,7 +164,7 @@ static int repair_session(const struct repair *r, const struct pbft_page_entry *
 		err = put_if_wrong(r, &session, r->st->session, e->key, 4, e->value, len);
 	/* Sessions are never deleted, so the session must have an entry in the page index. */
 	return err ?: put_if_wrong(r, &index, r->st->leaf, lk.b, lk.len, "", 0) ?:
-	       pbft_page_each_reply(e, each_reply, &arg);
+	       pbft_page_each_reply(e, repair_reply, &arg);
 }
 
 /* ---- entries that the peer's copy of the page lacks -------------------------------------- */
