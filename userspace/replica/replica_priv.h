@@ -235,7 +235,24 @@ static inline bool rep_disk_next(struct pbft_replica *r, struct pbft_out *out)
 	return r->disk.mode && pbft_durable_next(&r->disk.durable, out);
 }
 
-/* replica.c: carry out the core's outputs until there are none. */
+/* output.c: carry out the core's outputs until there are none. */
 void rep_drain(struct pbft_replica *r);
+/*
+ * Have the application commit the executed batches to its storage. Repeat while that causes more
+ * batches to be executed.
+ */
+void rep_finish(struct pbft_replica *r);
+/*
+ * Call this after every call into the core, to carry out its outputs. Outside of
+ * pbft_replica_poll() it also writes the journal and sends the queued datagrams.
+ */
+void rep_leave(struct pbft_replica *r);
+
+/* loop.c */
+/*
+ * Tell the core the wall clock, from which it takes the timestamps of batches. Repeat that every
+ * second, because the clock may be stepped while the replica runs.
+ */
+void rep_update_wall_offset(struct pbft_replica *r);
 
 #endif /* PBFT_REPLICA_REPLICA_PRIV_H */
