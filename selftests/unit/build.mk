@@ -16,6 +16,10 @@ testing-src := $(wildcard selftests/unit/*.c) selftests/members/fixture.c selfte
 	selftests/mvcc/direct.c selftests/mvcc/model.c selftests/kselftest/lib/failnth.c
 $(eval $(call archive,$(B)/lib/testing.a,$(call objects,$(testing-src))))
 
+# This fixture is in no archive, because its short names would collide with those of others.
+$(foreach t,recovery recovery-schedule scrub, \
+	$(eval unit-$(t)-src += selftests/unit/daemon/recovery-rig.c))
+
 # The code of tools and gateways is in no archive, so a test of it names the sources.
 unit-ctl-src += $(call c-files,userspace/tools/pbftctl)
 unit-redis-resp-src += userspace/gateway/redis/resp.c

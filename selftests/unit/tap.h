@@ -28,7 +28,7 @@ static void diag(const char *fmt, ...)
 	fflush(stdout);
 }
 
-__attribute__((format(printf, 4, 5)))
+__attribute__((unused, format(printf, 4, 5)))
 static bool tap_ok(bool cond, const char *file, int line, const char *fmt, ...)
 {
 	va_list ap;
@@ -49,6 +49,7 @@ static bool tap_ok(bool cond, const char *file, int line, const char *fmt, ...)
 
 #define ok(cond, ...) tap_ok(cond, __FILE__, __LINE__, __VA_ARGS__)
 
+__attribute__((unused))
 static int done_testing(void)
 {
 	printf("1..%u\n", tap_run);

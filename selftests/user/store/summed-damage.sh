@@ -11,7 +11,7 @@ passes()
 	return 1
 }
 
-for unit in unit-recovery unit-xfer-damage unit-xfer-peers; do
+for unit in unit-recovery unit-recovery-schedule unit-scrub unit-xfer-damage unit-xfer-peers; do
 	check "$unit with state format 2" passes $unit
 done
 done_testing
