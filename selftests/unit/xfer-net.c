@@ -52,11 +52,11 @@ static u64 delayed(u32 rid)
 
 static void misbehave(struct datagram *d)
 {
-	struct pbft_xfer_hdr *h = (void *)d->data;
+	struct pbft_xfer_answer *h = (void *)d->data;
 
-	if (h->type == PBFT_XFER_GET && peer_fault[d->to] & NO_CHANGES)
-		h->rest = 0;
-	if (h->type != PBFT_XFER_DATA)
+	if (h->hdr.type == PBFT_XFER_GET && peer_fault[d->to] & NO_CHANGES)
+		((struct pbft_xfer_get *)d->data)->form = 0;
+	if (h->hdr.type != PBFT_XFER_DATA)
 		return;
 	if (peer_fault[d->from] & SLOW)
 		d->at = delayed(le32_to_cpu(h->rid));
@@ -86,15 +86,15 @@ static void enqueue(u32 from, u32 to, const void *data, u32 len)
 	queued++;
 }
 
-static void drip(u32 from, const struct pbft_xfer_hdr *get)
+static void drip(u32 from, const struct pbft_xfer_get *get)
 {
 	u8 packet[MTU] __aligned(8) = { 0 };
-	struct pbft_xfer_hdr *h = (void *)packet;
+	struct pbft_xfer_answer *h = (void *)packet;
 	const u32 before = queued;
 
-	*h = *get;
-	h->type = PBFT_XFER_DATA;
-	h->rest = 0;
+	memcpy(h, get, sizeof(*h));
+	h->hdr.type = PBFT_XFER_DATA;
+	h->pause_ms = 0;
 	h->data[1] = 4096 >> 8;
 	enqueue(from, 0, h, sizeof(*h) + le32_to_cpu(h->len));
 	if (queued > before)
@@ -111,7 +111,7 @@ static void net_send(void *arg, u32 to, const void *data, u32 len)
 	waits += pbft_xfer_type(data, len) == PBFT_XFER_WAIT;
 	if (peer_fault[p->id] & SILENT || percent() < loss)
 		return;
-	if (peer_fault[to] & DRIP_CHANGES && ((const struct pbft_xfer_hdr *)data)->rest) {
+	if (peer_fault[to] & DRIP_CHANGES && ((const struct pbft_xfer_get *)data)->form) {
 		drip(to, data);
 		return;
 	}

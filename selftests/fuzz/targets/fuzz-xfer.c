@@ -152,16 +152,16 @@ static void answer(struct run *r, bool falsify)
 static void stray(struct run *r, struct side *s)
 {
 	struct datagram d = { .peer = fuzz_below(&r->in, 5) };
-	struct pbft_xfer_hdr *h = (void *)d.data;
+	struct pbft_xfer_answer *h = (void *)d.data;
 	u8 b = fuzz_u8(&r->in);
 
 	d.len = fuzz_bytes(&r->in, d.data, b);
 	if (d.len >= sizeof(*h)) {
-		h->magic = cpu_to_le32(PBFT_XFER_MAGIC);
-		h->version = PBFT_XFER_VERSION;
-		h->type = 1 + h->type % 3;
+		h->hdr.magic = cpu_to_le32(PBFT_XFER_MAGIC);
+		h->hdr.version = PBFT_XFER_VERSION;
+		h->hdr.type = 1 + h->hdr.type % 3;
 		h->level %= 6;
-		h->rest &= cpu_to_le16(PBFT_XFER_CHANGES);
+		h->pause_ms &= cpu_to_le16(PBFT_XFER_CHANGES);
 		if (b & 1)
 			h->seq = cpu_to_le64(r->head.seq);
 		if (d.len == sizeof(*h) + PBFT_DIGEST_LEN)

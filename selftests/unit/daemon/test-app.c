@@ -193,18 +193,13 @@ static void test_bind(void)
  */
 static u32 served(u64 seq, const struct pbft_digest *root)
 {
-	u8 get[sizeof(struct pbft_xfer_hdr) + PBFT_DIGEST_LEN] __aligned(8) = { 0 };
-	struct pbft_xfer_hdr *h = (void *)get;
+	const struct pbft_xfer_get get = {
+		PBFT_XFER_OF(PBFT_XFER_GET), .level = 1, .seq = cpu_to_le64(seq),
+		.len = cpu_to_le32(PBFT_TREE_NODE_MAX), .root = *root,
+	};
 
-	h->magic = cpu_to_le32(PBFT_XFER_MAGIC);
-	h->version = PBFT_XFER_VERSION;
-	h->type = PBFT_XFER_GET;
-	h->level = 1;
-	h->seq = cpu_to_le64(seq);
-	h->len = cpu_to_le32(PBFT_TREE_NODE_MAX);
-	memcpy(h->data, root, PBFT_DIGEST_LEN);
 	seen.datagram = 0;
-	pbft_app_peer_recv(app, 1, get, sizeof(get));
+	pbft_app_peer_recv(app, 1, &get, sizeof(get));
 	return seen.datagram;
 }
 
@@ -293,7 +288,7 @@ static void test_null(void)
 	pbft_app_destroy(app);
 }
 
-static const struct pbft_xfer_hdr for_ever = { PBFT_XFER_OF(PBFT_XFER_WAIT), .seq = U64_MAX };
+static const struct pbft_xfer_wait for_ever = { PBFT_XFER_OF(PBFT_XFER_WAIT), .delay_ns = U64_MAX };
 
 static void test_wait_limits(void)
 {
@@ -334,7 +329,9 @@ static void test_wait(void)
 
 static void test_datagrams(void)
 {
-	struct pbft_xfer_hdr h = { PBFT_XFER_OF(PBFT_XFER_LIMIT), .seq = cpu_to_le64(1000) };
+	struct pbft_xfer_limit h = {
+		PBFT_XFER_OF(PBFT_XFER_LIMIT), .legacy_size = cpu_to_le64(1000),
+	};
 	const u64 *allowed = pbft_app_limit(app)->allowed, own = allowed[0];
 	const u64 unexpected = pbft_app_xfer_stats(app)->unexpected;
 
@@ -343,11 +340,11 @@ static void test_datagrams(void)
 	pbft_app_peer_recv(app, PBFT_N_MAX + 1, &h, sizeof(h));
 	ok(allowed[0] == own && !allowed[4] && !allowed[1], "only other voters' datagrams count");
 	pbft_app_peer_recv(app, 1, &h, sizeof(h) - 1);
-	h.type = PBFT_XFER_TASKS;
+	h.hdr.type = PBFT_XFER_TASKS;
 	pbft_app_peer_recv(app, 1, &h, sizeof(h));
 	ok(!allowed[1] && pbft_app_xfer_stats(app)->unexpected == unexpected + 2,
 	   "a truncated datagram and one of an unknown type are only counted");
-	h.type = PBFT_XFER_LIMIT;
+	h.hdr.type = PBFT_XFER_LIMIT;
 	pbft_app_peer_recv(app, 1, &h, sizeof(h));
 	ok(allowed[1] == 1000, "a datagram reaches the handler of its type");
 }

@@ -189,14 +189,14 @@ static void test_noise(struct pbft_store *src)
 	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
 	for (i = 0; i < 20000; i++) {
 		u32 len = percent() * 9;
-		struct pbft_xfer_hdr *h = (void *)junk;
+		struct pbft_xfer_answer *h = (void *)junk;
 
 		for (k = 0; k < len; k++)
 			junk[k] = percent();
 		if (percent() < 80 && len >= sizeof(*h)) {
-			h->magic = cpu_to_le32(PBFT_XFER_MAGIC);
-			h->version = PBFT_XFER_VERSION;
-			h->type = 1 + percent() % 3;
+			h->hdr.magic = cpu_to_le32(PBFT_XFER_MAGIC);
+			h->hdr.version = PBFT_XFER_VERSION;
+			h->hdr.type = 1 + percent() % 3;
 			h->level = percent() % 6;
 			h->index = cpu_to_le32(percent());
 			h->rid = cpu_to_le32(percent() % 10);

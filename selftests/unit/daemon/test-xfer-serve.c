@@ -14,18 +14,12 @@
 static const struct datagram *ask(u32 from, u32 to, const struct pbft_digest *root, u64 seq,
 				  u8 level, u32 index)
 {
-	u8 get[sizeof(struct pbft_xfer_hdr) + PBFT_DIGEST_LEN] __aligned(8) = { 0 };
-	struct pbft_xfer_hdr *h = (void *)get;
+	const struct pbft_xfer_get get = {
+		PBFT_XFER_OF(PBFT_XFER_GET), .level = level, .index = cpu_to_le32(index),
+		.seq = cpu_to_le64(seq), .len = cpu_to_le32(MTU), .root = *root,
+	};
 
-	h->magic = cpu_to_le32(PBFT_XFER_MAGIC);
-	h->version = PBFT_XFER_VERSION;
-	h->type = PBFT_XFER_GET;
-	h->level = level;
-	h->index = cpu_to_le32(index);
-	h->seq = cpu_to_le64(seq);
-	h->len = cpu_to_le32(MTU);
-	memcpy(h->data, root, PBFT_DIGEST_LEN);
-	return answer(from, to, get, sizeof(get));
+	return answer(from, to, &get, sizeof(get));
 }
 
 /*
@@ -168,7 +162,7 @@ static u32 pinned_for(const char *name, u64 pause, u32 values)
 	pbft_store_checkpoint(src, &first);
 	network(src, src);
 	for (count = 0; count < 50; count++) {
-		if (ask(1, 0, &first, 1, 0, 0)->len == sizeof(struct pbft_xfer_hdr))
+		if (ask(1, 0, &first, 1, 0, 0)->len == sizeof(struct pbft_xfer_answer))
 			break;
 		now += pause;
 		test_fill_large(src, 0, values, 50000, 2 + count);

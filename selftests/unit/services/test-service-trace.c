@@ -22,7 +22,7 @@ static struct pbft_store ours = { .apply = &apply[0] }, theirs = { .apply = &app
 static struct pbft_trace trace, peer;
 static u32 asked[4];		/* number of datagrams sent to each replica */
 static struct {
-	struct pbft_xfer_hdr head;
+	struct pbft_xfer_trace head;
 	struct entry entries[64];
 } last;				/* the last datagram that either side has sent */
 static u32 last_len;
@@ -66,10 +66,9 @@ static void execute(struct pbft_store *st, u64 seq, const char *result)
  */
 static void answers(u32 from, u64 wrong_from)
 {
-	const struct pbft_xfer_hdr query = {
-		.magic = cpu_to_le32(PBFT_XFER_MAGIC), .version = PBFT_XFER_VERSION,
-		.type = PBFT_XFER_TRACE, .seq = cpu_to_le64(trace.peers[from].seq),
-		.index = cpu_to_le32(trace.peers[from].number),
+	const struct pbft_xfer_trace query = {
+		PBFT_XFER_OF(PBFT_XFER_TRACE), .seq = cpu_to_le64(trace.peers[from].seq),
+		.number = cpu_to_le32(trace.peers[from].number),
 	};
 	u32 i;
 

@@ -17,10 +17,10 @@ static u32 sent, asked;
 
 static void peer_send(struct pbft_backend *b, u32 peer, const void *data, u32 len)
 {
-	const struct pbft_xfer_hdr *h = data;
+	const struct pbft_xfer_limit *h = data;
 
 	sent++;
-	asked += !!h->rid;
+	asked += !!h->asks;
 }
 
 static const struct pbft_backend_ops ops = { .peer_send = peer_send };
@@ -33,9 +33,8 @@ static struct pbft_store *st;
 
 static void announce(u32 peer, u64 bytes)
 {
-	const struct pbft_xfer_hdr h = {
-		.magic = cpu_to_le32(PBFT_XFER_MAGIC), .version = PBFT_XFER_VERSION,
-		.type = PBFT_XFER_LIMIT, .seq = cpu_to_le64(bytes),
+	const struct pbft_xfer_limit h = {
+		PBFT_XFER_OF(PBFT_XFER_LIMIT), .legacy_size = cpu_to_le64(bytes),
 	};
 
 	pbft_announce_recv(&limits, peer, &h);

@@ -286,7 +286,7 @@ void pbft_app_outdated(struct pbft_app *app, u32 peer, u8 generation)
 }
 
 /* Handle a datagram of state transfer. It counts those of unknown types as unexpected. */
-static void transfer_recv(struct pbft_app *app, u32 peer, const struct pbft_xfer_hdr *h, u32 len)
+static void transfer_recv(struct pbft_app *app, u32 peer, const void *data, u32 len)
 {
 	u64 now;
 
@@ -298,36 +298,35 @@ static void transfer_recv(struct pbft_app *app, u32 peer, const struct pbft_xfer
 	now = now_ns();
 	if (failed(app))
 		return;
-	if (pbft_xfer_type(h, len) == PBFT_XFER_WAIT) {
-		pbft_delay_recv(&app->wait, app->backend, now, h);
+	if (pbft_xfer_type(data, len) == PBFT_XFER_WAIT) {
+		pbft_delay_recv(&app->wait, app->backend, now, data);
 		return;
 	}
-	check_store(app, pbft_xfer_recv(app->xfer, now, peer, h, len));
+	check_store(app, pbft_xfer_recv(app->xfer, now, peer, data, len));
 	pbft_app_report_progress(app, now);
 }
 
 void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data, u32 len)
 {
 	struct pbft_backend *b = app->backend;
-	const struct pbft_xfer_hdr *h = data;
-	const u8 type = pbft_xfer_type(h, len);
+	const u8 type = pbft_xfer_type(data, len);
 
 	if (peer >= PBFT_N_MAX || !(pbft_peers(b) & BIT_ULL(peer)))
 		return;
-	if (type >= PBFT_XFER_TASKS && b->daemon && pbft_tasks_receive(b->daemon, peer, h, len))
+	if (type >= PBFT_XFER_TASKS && b->daemon && pbft_tasks_receive(b->daemon, peer, data, len))
 		return;
 	if (failed(app) || !app->xfer)
 		return;
-	if (type == PBFT_XFER_LIMIT && len == sizeof(*h))
-		pbft_announce_recv(&app->announce, peer, h);
-	else if (type == PBFT_XFER_KEYS && len == sizeof(*h))
-		check_store(app, pbft_generation_recv(&app->generation, peer, h));
+	if (type == PBFT_XFER_LIMIT && len == sizeof(struct pbft_xfer_limit))
+		pbft_announce_recv(&app->announce, peer, data);
+	else if (type == PBFT_XFER_KEYS && len == sizeof(struct pbft_xfer_keys))
+		check_store(app, pbft_generation_recv(&app->generation, peer, data));
 	else if (type == PBFT_XFER_TRACE)
-		pbft_trace_recv(&app->trace, peer, h, len);
+		pbft_trace_recv(&app->trace, peer, data, len);
 	else if (type == PBFT_XFER_ORIGIN)
-		check_store(app, pbft_origin_check_recv(&app->origin, peer, h, len));
+		check_store(app, pbft_origin_check_recv(&app->origin, peer, data, len));
 	else
-		transfer_recv(app, peer, h, len);
+		transfer_recv(app, peer, data, len);
 }
 
 void pbft_app_tick(struct pbft_app *app, u64 now)

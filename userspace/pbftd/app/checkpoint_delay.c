@@ -6,7 +6,7 @@
 #define WAIT_SHARE	5
 
 void pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now,
-		     const struct pbft_xfer_hdr *h)
+		     const struct pbft_xfer_wait *h)
 {
 	u64 ns;
 
@@ -17,7 +17,7 @@ void pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now,
 	 * make a backup start a view change.
 	 */
 	ns = min_t(u64, b->timeout / 3, WAIT_MAX);
-	ns = min_t(u64, ns, le64_to_cpu(h->seq));
+	ns = min_t(u64, ns, le64_to_cpu(h->delay_ns));
 	w->until = now + ns;
 	/*
 	 * For a while, ignore further requests to delay our checkpoints, so that delays take at

@@ -22,7 +22,7 @@ struct pbft_delay {
 
 /* Handle a peer's request to delay checkpoints. */
 void pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now,
-		     const struct pbft_xfer_hdr *h);
+		     const struct pbft_xfer_wait *h);
 /*
  * Report a checkpoint to the backend, or defer the report while a delay requested by a lagging peer
  * is in effect. pbft_delay_end() sends the deferred reports. Both functions return the backend's

@@ -13,13 +13,17 @@
 
 #define RETRY_INTERVAL	(200 * NSEC_PER_MSEC)
 #define TRIES		20
-#define ANSWER		1	/* value of the header's rid field that marks an answer */
 #define ENTRIES		64	/* max. checksums per datagram, if the MTU allows */
 
 struct answer_entry {
 	__le64 seq, sum;
 	__le32 number, reserved;
 } __packed;
+
+struct answer {
+	struct pbft_xfer_trace query;
+	struct answer_entry entries[ENTRIES];
+};
 
 void pbft_trace_bind(struct pbft_trace *t, struct pbft_store *st, struct pbft_backend *b)
 {
@@ -28,9 +32,9 @@ void pbft_trace_bind(struct pbft_trace *t, struct pbft_store *st, struct pbft_ba
 
 static void ask(struct pbft_trace *t, u32 peer)
 {
-	const struct pbft_xfer_hdr h = {
+	const struct pbft_xfer_trace h = {
 		PBFT_XFER_OF(PBFT_XFER_TRACE), .seq = cpu_to_le64(t->peers[peer].seq),
-		.index = cpu_to_le32(t->peers[peer].number),
+		.number = cpu_to_le32(t->peers[peer].number),
 	};
 
 	pbft_peers_send(t->backend, BIT_ULL(peer), &h, sizeof(h));
@@ -71,29 +75,25 @@ void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
 
 /* ---- answering peers' requests for checksums ----------------------------------------- */
 
-static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *query)
+static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_trace *query)
 {
-	u8 packet[sizeof(struct pbft_xfer_hdr) + ENTRIES * sizeof(struct answer_entry)] __aligned(8);
-	struct pbft_xfer_hdr *head = (void *)packet;
-	struct answer_entry *entries = (void *)head->data;
+	struct answer a = { .query = *query };
 	const u32 capacity =
-		(t->backend->ops->peer_mtu(t->backend) - sizeof(*head)) / sizeof(*entries);
+		(t->backend->ops->peer_mtu(t->backend) - sizeof(a.query)) / sizeof(a.entries[0]);
 	const struct pbft_traced *e;
 	u32 n;
 
 	for (n = 0; n < min(capacity, (u32)ENTRIES); n++) {
-		e = pbft_traced_from(t->st, le64_to_cpu(query->seq),
-				     le32_to_cpu(query->index), n);
+		e = pbft_traced_from(t->st, le64_to_cpu(query->seq), le32_to_cpu(query->number), n);
 		if (!e)
 			break;
-		entries[n] = (struct answer_entry){
+		a.entries[n] = (struct answer_entry){
 			.seq = cpu_to_le64(e->seq), .sum = cpu_to_le64(e->sum),
 			.number = cpu_to_le32(e->number),
 		};
 	}
-	memcpy(head, query, sizeof(*head));
-	head->rid = cpu_to_le32(ANSWER);
-	pbft_peers_send(t->backend, BIT_ULL(peer), packet, sizeof(*head) + n * sizeof(*entries));
+	a.query.is_answer = cpu_to_le32(1);
+	pbft_peers_send(t->backend, BIT_ULL(peer), &a, sizeof(a.query) + n * sizeof(a.entries[0]));
 }
 
 static void log_divergence(struct pbft_trace *t, const struct pbft_trace_peer *p)
@@ -156,12 +156,12 @@ static void compare(struct pbft_trace *t, u32 peer, const struct answer_entry *e
 	ask(t, peer);
 }
 
-void pbft_trace_recv(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *h, u32 len)
+void pbft_trace_recv(struct pbft_trace *t, u32 peer, const struct pbft_xfer_trace *h, u32 len)
 {
-	if (le32_to_cpu(h->rid) != ANSWER)
+	if (le32_to_cpu(h->is_answer) != 1)
 		answer(t, peer, h);
 	else if (t->until && !t->peers[peer].found)
-		compare(t, peer, (const void *)h->data,
+		compare(t, peer, (const void *)(h + 1),
 			(len - sizeof(*h)) / sizeof(struct answer_entry));
 }
 

@@ -34,7 +34,7 @@ void pbft_trace_bind(struct pbft_trace *t, struct pbft_store *st, struct pbft_ba
 /* Start searching for the operation that made our state after batch @seq differ from the peers'. */
 void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq);
 /* Handle a peer's request for the checksums of executed operations, or its reply with them. */
-void pbft_trace_recv(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *h, u32 len);
+void pbft_trace_recv(struct pbft_trace *t, u32 peer, const struct pbft_xfer_trace *h, u32 len);
 void pbft_trace_tick(struct pbft_trace *t, u64 now);
 /* Return when pbft_trace_tick() is due next, or U64_MAX if no timer is running. */
 u64 pbft_trace_deadline(const struct pbft_trace *t);

@@ -80,8 +80,8 @@ int pbft_generation_record(struct pbft_generation *g, bool *done)
 
 void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation)
 {
-	const struct pbft_xfer_hdr h = {
-		PBFT_XFER_OF(PBFT_XFER_KEYS), .index = cpu_to_le32(generation),
+	const struct pbft_xfer_keys h = {
+		PBFT_XFER_OF(PBFT_XFER_KEYS), .generation = cpu_to_le32(generation),
 	};
 
 	pbft_peers_send(g->b, BIT_ULL(peer), &h, sizeof(h));
@@ -101,14 +101,14 @@ static u8 peers_generation(const struct pbft_generation *g)
 	return pbft_honest_bound(v, pbft_all_voters(v), reported);
 }
 
-int pbft_generation_recv(struct pbft_generation *g, u32 peer, const struct pbft_xfer_hdr *h)
+int pbft_generation_recv(struct pbft_generation *g, u32 peer, const struct pbft_xfer_keys *h)
 {
 	u8 gen;
 	int rc;
 
-	if (le32_to_cpu(h->index) > 255)
+	if (le32_to_cpu(h->generation) > 255)
 		return 0;
-	g->reported[peer] = le32_to_cpu(h->index);
+	g->reported[peer] = le32_to_cpu(h->generation);
 	gen = peers_generation(g);
 	if (gen <= g->b->generation)
 		return 0;

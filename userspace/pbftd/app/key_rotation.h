@@ -38,6 +38,6 @@ int pbft_generation_record(struct pbft_generation *g, bool *done);
  */
 void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation);
 /* Handle a peer's report of the key generation that we should use. */
-int pbft_generation_recv(struct pbft_generation *g, u32 peer, const struct pbft_xfer_hdr *h);
+int pbft_generation_recv(struct pbft_generation *g, u32 peer, const struct pbft_xfer_keys *h);
 
 #endif /* PBFT_PBFTD_APP_KEY_ROTATION_H */

@@ -14,12 +14,10 @@
  */
 #define URGENT_SPACE	(256ull << 20)
 #define ASK_EVERY	NSEC_PER_SEC
-/* A flag in the header's rid field: the receiver should reply with its own maximum store size. */
-#define ANSWER		1
 /*
  * The flags that a daemon sends with the announcement of its store size. The receiver records each
- * flag in the bitmap of the same name in struct pbft_announce (CAN_VOTE in can_vote). The flags are
- * in the header's field "level", which earlier releases leave zero and ignore.
+ * flag in the bitmap of the same name in struct pbft_announce (CAN_VOTE in can_vote). Earlier
+ * releases send none, and ignore them.
  */
 #define CAN_VOTE	1
 #define HAS_KEYS	2
@@ -28,26 +26,27 @@
 #define VERSION_SHIFT	4	/* the other bits are the sender's highest cluster version */
 
 /*
- * Announce to @peers the store size that we allow. The header fields "offset" and "seq" both carry
+ * Announce to @peers the store size that we allow. The fields @size and @legacy_size both carry
  * this size until the voters have voted on the store's size limit.
  *
- * After the vote, "offset" keeps the old size, which a lagging peer needs to execute the batches
+ * After the vote, @size keeps the old size, which a lagging peer needs to execute the batches
  * that precede the vote.
  *
- * Earlier releases read only "seq" and cannot count votes, so "seq" then carries our --map-size, as
- * the best approximation of the agreed limit.
+ * Earlier releases read only @legacy_size and cannot count votes, so it then carries our
+ * --map-size, as the best approximation of the agreed limit.
  */
 static void announce(const struct pbft_announce *r, u64 peers, bool ask)
 {
 	const u64 self = BIT_ULL(r->backend->self);
 	const u64 size = r->learning ? 0 : r->allowed[r->backend->self];
-	const struct pbft_xfer_hdr h = {
-		PBFT_XFER_OF(PBFT_XFER_LIMIT), .rid = cpu_to_le32(ask ? ANSWER : 0),
-		.level = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0) |
+	const struct pbft_xfer_limit h = {
+		PBFT_XFER_OF(PBFT_XFER_LIMIT), .asks = cpu_to_le32(ask),
+		.flags = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0) |
 			 (r->offering & self ? OFFERING : 0) | (r->resizing & self ? RESIZING : 0) |
 			 r->version[r->backend->self] << VERSION_SHIFT,
-		.seq = cpu_to_le64(r->st->apply->limit_replicated ? r->st->opts.map_size : size),
-		.offset = cpu_to_le64(size),
+		.legacy_size = cpu_to_le64(r->st->apply->limit_replicated ? r->st->opts.map_size :
+									    size),
+		.size = cpu_to_le64(size),
 	};
 
 	pbft_peers_send(r->backend, peers, &h, sizeof(h));
@@ -274,23 +273,23 @@ static int update_own_size(struct pbft_announce *r)
 	return pbft_store_set_announced_size(r->st, size);
 }
 
-void pbft_announce_recv(struct pbft_announce *r, u32 peer, const struct pbft_xfer_hdr *h)
+void pbft_announce_recv(struct pbft_announce *r, u32 peer, const struct pbft_xfer_limit *h)
 {
-	r->changed |= !r->allowed[peer] || (h->level & HAS_KEYS && !(r->has_keys & BIT_ULL(peer))) ||
-		      (h->level & RESIZING && !(r->resizing & BIT_ULL(peer)));
+	r->changed |= !r->allowed[peer] || (h->flags & HAS_KEYS && !(r->has_keys & BIT_ULL(peer))) ||
+		      (h->flags & RESIZING && !(r->resizing & BIT_ULL(peer)));
 	/*
 	 * If we did not know yet which store size this peer allows, clear r->slot, so that the next
 	 * batch recomputes the store's size limit.
 	 */
 	if (!r->allowed[peer])
 		r->slot = 0;
-	r->allowed[peer] = le64_to_cpu(h->level & CAN_VOTE ? h->offset : h->seq);
-	r->version[peer] = h->level >> VERSION_SHIFT;
-	r->can_vote = assign_bit(r->can_vote, peer, h->level & CAN_VOTE);
-	r->has_keys = assign_bit(r->has_keys, peer, h->level & HAS_KEYS);
-	r->offering = assign_bit(r->offering, peer, h->level & OFFERING);
-	r->resizing = assign_bit(r->resizing, peer, h->level & RESIZING);
-	if (le32_to_cpu(h->rid) & ANSWER)
+	r->allowed[peer] = le64_to_cpu(h->flags & CAN_VOTE ? h->size : h->legacy_size);
+	r->version[peer] = h->flags >> VERSION_SHIFT;
+	r->can_vote = assign_bit(r->can_vote, peer, h->flags & CAN_VOTE);
+	r->has_keys = assign_bit(r->has_keys, peer, h->flags & HAS_KEYS);
+	r->offering = assign_bit(r->offering, peer, h->flags & OFFERING);
+	r->resizing = assign_bit(r->resizing, peer, h->flags & RESIZING);
+	if (le32_to_cpu(h->asks) & 1)
 		announce(r, BIT_ULL(peer), false);
 }
 

@@ -89,7 +89,7 @@ u64 pbft_announce_urgent_voters(const struct pbft_announce *r);
 bool pbft_announce_needs_votes(const struct pbft_announce *r, const struct pbft_limit *l);
 
 /* Handle a peer's announcement of its --map-size. */
-void pbft_announce_recv(struct pbft_announce *r, u32 peer, const struct pbft_xfer_hdr *h);
+void pbft_announce_recv(struct pbft_announce *r, u32 peer, const struct pbft_xfer_limit *h);
 /* Ask the other daemons to announce their --map-size again, at most once a second. */
 void pbft_announce_ask(struct pbft_announce *r, u64 now);
 /*

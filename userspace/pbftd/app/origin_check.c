@@ -13,16 +13,6 @@
  * notice the mismatch too.
  */
 #define LINGER		(2 * NSEC_PER_SEC)
-/* Value of the header's rid field that marks an answer. */
-#define ANSWER		1
-
-/*
- * Payload after the header: the id of the snapshot that was restored, and the id of that restore
- * operation, as in struct pbft_origin.
- */
-struct message {
-	struct pbft_digest snapshot, id;
-};
 
 /* The first bytes of a snapshot's id, as pbftctl prints them. */
 static u32 short_id(const struct pbft_digest *id)
@@ -31,15 +21,14 @@ static u32 short_id(const struct pbft_digest *id)
 }
 
 static void send_origin(struct pbft_origin_check *c, u64 peers, const struct pbft_origin *ours,
-			u32 rid)
+			bool is_answer)
 {
-	const struct pbft_xfer_hdr hdr = { PBFT_XFER_OF(PBFT_XFER_ORIGIN), .rid = cpu_to_le32(rid) };
-	const struct message m = { ours->snapshot, ours->id };
-	u8 packet[sizeof(hdr) + sizeof(m)] __aligned(8);
+	const struct pbft_xfer_origin m = {
+		PBFT_XFER_OF(PBFT_XFER_ORIGIN), .is_answer = cpu_to_le32(is_answer),
+		.snapshot = ours->snapshot, .id = ours->id,
+	};
 
-	memcpy(packet, &hdr, sizeof(hdr));
-	memcpy(packet + sizeof(hdr), &m, sizeof(m));
-	pbft_peers_send(c->backend, peers, packet, sizeof(packet));
+	pbft_peers_send(c->backend, peers, &m, sizeof(m));
 }
 
 /*
@@ -66,7 +55,7 @@ int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 }
 
 static void report(struct pbft_origin_check *c, u32 peer, const struct pbft_origin *ours,
-		   const struct message *m)
+		   const struct pbft_xfer_origin *m)
 {
 	static const struct pbft_digest none;
 
@@ -107,21 +96,20 @@ static void count(struct pbft_origin_check *c, u32 peer, bool same)
 	}
 }
 
-int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const struct pbft_xfer_hdr *hdr,
+int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const struct pbft_xfer_origin *m,
 			   u32 len)
 {
-	const struct message *m = (const void *)hdr->data;
 	struct pbft_origin ours;
 	bool same;
 	int rc;
 
-	if (len != sizeof(*hdr) + sizeof(*m))
+	if (len != sizeof(*m))
 		return 0;
 	rc = pbft_store_origin(c->st, &ours);
 	if (rc)
 		return rc;
-	if (le32_to_cpu(hdr->rid) != ANSWER)
-		send_origin(c, BIT_ULL(peer), &ours, ANSWER);
+	if (le32_to_cpu(m->is_answer) != 1)
+		send_origin(c, BIT_ULL(peer), &ours, true);
 	same = pbft_digest_eq(&m->id, &ours.id);
 	if (!same)
 		report(c, peer, &ours, m);
@@ -146,6 +134,6 @@ int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now)
 		rc = -ESTALE;
 	}
 	if (!rc)
-		send_origin(c, pbft_peers(c->backend) & ~c->same, &ours, 0);
+		send_origin(c, pbft_peers(c->backend) & ~c->same, &ours, false);
 	return rc;
 }

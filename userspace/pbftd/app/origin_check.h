@@ -33,7 +33,7 @@ struct pbft_origin_check {
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b);
 /* Handle a peer's report of which snapshot it was restored from. */
-int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const struct pbft_xfer_hdr *hdr,
+int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const struct pbft_xfer_origin *m,
 			   u32 len);
 int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now);
 

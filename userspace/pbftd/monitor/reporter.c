@@ -34,14 +34,19 @@
 #define CONNECT_TIME	(700 * NSEC_PER_MSEC)	/* a slower connection counts as failed */
 #define PUBLISH_EVERY	PBFT_ACTIVITY_INTERVAL
 
-/* The message kind, which is sent in the header's level field. */
 enum kind { ASK, ASK_AND_MEASURE, ANSWER, PROBE };
 
+/* The datagram between reporters. Only an ANSWER goes on beyond @unused2. */
 struct message {
 	struct pbft_xfer_hdr hdr;
+	u8 kind, unused1[5];
+	__le32 probe;		/* the number of a PROBE */
+	u8 unused2[24];
 	struct pbft_daemon_report report;
 	struct pbft_daemon_extra extra;
 } __packed __aligned(8);
+PBFT_XFER_LAYOUT(message, PBFT_XFER_LEN + sizeof(struct pbft_daemon_report) +
+		 sizeof(struct pbft_daemon_extra), probe, 12, report, PBFT_XFER_LEN);
 
 _Static_assert(sizeof(struct pbft_peer_data) + sizeof(struct message) + PBFT_MAC_LEN <=
 		       PBFT_MTU_MIN,
@@ -89,11 +94,11 @@ static struct pbft_node_config *config_of(const struct pbft_reporter *r)
 
 static void send_all(struct pbft_reporter *r, enum kind kind, u32 number)
 {
-	const struct pbft_xfer_hdr h = {
-		PBFT_XFER_OF(r->task->datagram), .level = kind, .index = cpu_to_le32(number),
+	const struct message m = {
+		PBFT_XFER_OF(r->task->datagram), .kind = kind, .probe = cpu_to_le32(number),
 	};
 
-	pbft_peers_send(r->backend, pbft_peers(r->backend), &h, sizeof(h));
+	pbft_peers_send(r->backend, pbft_peers(r->backend), &m, PBFT_XFER_LEN);
 }
 
 static void measure(struct pbft_reporter *r, u64 now)
@@ -280,7 +285,7 @@ static void own_report(struct pbft_reporter *r, struct pbft_daemon_report *repor
 
 static void answer(struct pbft_reporter *r, u32 peer, u64 now)
 {
-	struct message m = { .hdr = { PBFT_XFER_OF(r->task->datagram), .level = ANSWER } };
+	struct message m = { PBFT_XFER_OF(r->task->datagram), .kind = ANSWER };
 
 	if (now - r->answered_at[peer] < ANSWER_EVERY)
 		return;
@@ -294,22 +299,21 @@ static void receive(struct pbft_task *t, u32 peer, const struct pbft_xfer_hdr *h
 {
 	struct pbft_reporter *r = t->state;
 	const u64 now = now_ns();
+	struct message m = { 0 };
 
-	if (h->level == ASK_AND_MEASURE)
+	memcpy(&m, h, min_t(size_t, len, sizeof(m)));
+	if (m.kind == ASK_AND_MEASURE)
 		measure(r, now);
 	/*
 	 * Defer the answer to the event loop, because building our report may call into the
 	 * backend, and this function runs in one of the backend's callbacks.
 	 */
-	if (h->level == ASK || h->level == ASK_AND_MEASURE) {
+	if (m.kind == ASK || m.kind == ASK_AND_MEASURE) {
 		r->owed |= BIT_ULL(peer);
 		t->due = now;
-	} else if (h->level == PROBE) {
-		count_probe(&r->from[peer], le32_to_cpu(h->index));
-	} else if (h->level == ANSWER && len >= offsetof(struct message, extra)) {
-		struct message m = { 0 };
-
-		memcpy(&m, h, min_t(size_t, len, sizeof(m)));
+	} else if (m.kind == PROBE) {
+		count_probe(&r->from[peer], le32_to_cpu(m.probe));
+	} else if (m.kind == ANSWER && len >= offsetof(struct message, extra)) {
 		r->reports.of[peer].report = m.report;
 		r->reports.extra[peer] = m.extra;
 		r->received_at[peer] = now;

@@ -264,7 +264,9 @@ static void reset_peer_backoff(struct pbft_xfer *x)
 static void ask_to_wait(struct pbft_xfer *x, u64 now)
 {
 	const u64 took = now - x->begun_at;
-	const struct pbft_xfer_hdr h = { PBFT_XFER_OF(PBFT_XFER_WAIT), .seq = cpu_to_le64(4 * took) };
+	const struct pbft_xfer_wait h = {
+		PBFT_XFER_OF(PBFT_XFER_WAIT), .delay_ns = cpu_to_le64(4 * took),
+	};
 
 	x->begun_at = now;
 	/*
@@ -453,27 +455,28 @@ int pbft_xfer_cancel(struct pbft_xfer *x)
 int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 		   u32 len)
 {
-	const struct pbft_xfer_hdr *h = data;
+	const struct pbft_xfer_answer *h = data;
+	const u8 type = pbft_xfer_type(data, len);
 	struct xfer_job *j;
 
-	if (peer >= PBFT_N_MAX || !pbft_xfer_type(h, len)) {
+	if (peer >= PBFT_N_MAX || !type) {
 		x->stats.unexpected++;
 		return 0;
 	}
-	if (h->type == PBFT_XFER_GET) {
-		pbft_xfer_serve(x, now, peer, h, len);
+	if (type == PBFT_XFER_GET) {
+		pbft_xfer_serve(x, now, peer, data, len);
 		return 0;
 	}
 	restart_timers(x, now);
 	j = pbft_xfer_job_find(x, peer, h);
-	if (j && h->type == PBFT_XFER_DATA)
+	if (j && type == PBFT_XFER_DATA)
 		return pbft_xfer_job_recv(x, now, j, h, len - sizeof(*h));
-	if (j && h->type == PBFT_XFER_NONE && j->level == XFER_CHANGES_LEVEL) {
+	if (j && type == PBFT_XFER_NONE && j->level == XFER_CHANGES_LEVEL) {
 		x->silent &= ~BIT_ULL(peer);
 		pbft_xfer_changes_failed(x, j);
 		return pbft_xfer_advance(x, now);
 	}
-	if (j && h->type == PBFT_XFER_NONE) {
+	if (j && type == PBFT_XFER_NONE) {
 		pbft_xfer_job_none(x, j, now);
 		return should_switch_target(x, now) ? pbft_xfer_advance(x, now) : 0;
 	}

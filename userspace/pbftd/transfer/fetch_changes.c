@@ -40,7 +40,8 @@ void pbft_xfer_changes_failed(struct pbft_xfer *x, struct xfer_job *j)
 	pbft_xfer_job_free(x, j);
 }
 
-u32 pbft_xfer_changes_size(const struct pbft_tree_node *page, const struct pbft_xfer_hdr *h, u32 len)
+u32 pbft_xfer_changes_size(const struct pbft_tree_node *page, const struct pbft_xfer_answer *h,
+			   u32 len)
 {
 	const u32 size = len < XFER_CHANGES_HEAD ? 0 : get_unaligned_le32(h->data);
 

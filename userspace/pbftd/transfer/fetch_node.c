@@ -71,19 +71,16 @@ static u64 seq_sent(const struct pbft_xfer *x, const struct xfer_job *j)
 
 static void request_chunks(struct pbft_xfer *x, const struct xfer_job *j, u32 chunk, u8 more)
 {
-	struct pbft_xfer_hdr *h = (void *)x->packet;
+	const struct pbft_xfer_get get = {
+		PBFT_XFER_OF(PBFT_XFER_GET), .level = level_sent(j), .more = more,
+		.rid = cpu_to_le32(j->rid), .index = cpu_to_le32(j->index),
+		.seq = cpu_to_le64(seq_sent(x, j)), .root = x->target.root.digest,
+		.offset = cpu_to_le64((u64)chunk * xfer_chunk_max(x) + j->part[chunk]),
+		.len = cpu_to_le32(chunk_len(x, j, chunk) - j->part[chunk]),
+		.form = cpu_to_le16(j->level == XFER_CHANGES_LEVEL ? PBFT_XFER_CHANGES : 0),
+	};
 
-	*h = (struct pbft_xfer_hdr){ PBFT_XFER_OF(PBFT_XFER_GET) };
-	h->level = level_sent(j);
-	h->rest = cpu_to_le16(j->level == XFER_CHANGES_LEVEL ? PBFT_XFER_CHANGES : 0);
-	h->more = more;
-	h->rid = cpu_to_le32(j->rid);
-	h->index = cpu_to_le32(j->index);
-	h->seq = cpu_to_le64(seq_sent(x, j));
-	h->offset = cpu_to_le64((u64)chunk * xfer_chunk_max(x) + j->part[chunk]);
-	h->len = cpu_to_le32(chunk_len(x, j, chunk) - j->part[chunk]);
-	memcpy(h->data, x->target.root.digest.b, PBFT_DIGEST_LEN);
-	x->ops->send(x->arg, j->peer, h, sizeof(*h) + PBFT_DIGEST_LEN);
+	x->ops->send(x->arg, j->peer, &get, sizeof(get));
 }
 
 /*
@@ -459,7 +456,7 @@ void pbft_xfer_job_stop_others(struct pbft_xfer *x, const struct xfer_job *j, u6
 /* ---- handling peers' answers -------------------------------------------------- */
 
 struct xfer_job *pbft_xfer_job_find(struct pbft_xfer *x, u32 peer,
-				    const struct pbft_xfer_hdr *h)
+				    const struct pbft_xfer_answer *h)
 {
 	u32 i;
 
@@ -479,7 +476,7 @@ struct xfer_job *pbft_xfer_job_find(struct pbft_xfer *x, u32 peer,
  * smaller than ours, request the rest of the chunk.
  */
 static bool receive_chunk(struct pbft_xfer *x, struct xfer_job *j,
-			  const struct pbft_xfer_hdr *h, u32 len)
+			  const struct pbft_xfer_answer *h, u32 len)
 {
 	u64 off = le64_to_cpu(h->offset), chunk = off / xfer_chunk_max(x);
 	u32 at = off % xfer_chunk_max(x);
@@ -535,7 +532,7 @@ static int reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 }
 
 int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
-		       const struct pbft_xfer_hdr *h, u32 len)
+		       const struct pbft_xfer_answer *h, u32 len)
 {
 	int ret;
 
@@ -556,7 +553,7 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	 * If the peer asks for a pause because it is busy, shrink the congestion window, so that
 	 * our bursts of requests delay its clients less.
 	 */
-	if (pbft_pace_grant(&x->pace, now, j->peer, le16_to_cpu(h->rest)))
+	if (pbft_pace_grant(&x->pace, now, j->peer, le16_to_cpu(h->pause_ms)))
 		x->window -= x->window > XFER_WINDOW_MIN;
 	else if (x->window < XFER_WINDOW_MAX && j->got % 4 == 0)
 		x->window++;

@@ -223,10 +223,10 @@ void pbft_xfer_job_stop_others(struct pbft_xfer *x, const struct xfer_job *j, u6
 void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j);
 /* Return the fetch that the answer @h from @peer belongs to, or NULL. */
 struct xfer_job *pbft_xfer_job_find(struct pbft_xfer *x, u32 peer,
-				    const struct pbft_xfer_hdr *h);
+				    const struct pbft_xfer_answer *h);
 /* Process an answer with @len bytes of data for @j. Return 0 or the store's error. */
 int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
-		       const struct pbft_xfer_hdr *h, u32 len);
+		       const struct pbft_xfer_answer *h, u32 len);
 void pbft_xfer_job_none(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 /* Retransmit the requests for a small node before the timeout, without penalizing the peer. */
 void pbft_xfer_job_probe(struct pbft_xfer *x, struct xfer_job *j, u64 now);
@@ -249,7 +249,8 @@ u64 pbft_xfer_changes_since(const struct pbft_xfer *x, u32 page, bool hedge);
 /* Free @j, and do not ask its peer for these changes again. pbft_xfer_advance() asks another. */
 void pbft_xfer_changes_failed(struct pbft_xfer *x, struct xfer_job *j);
 /* Return the size that the first @len bytes of changes announce, or 0 if it is impossible. */
-u32 pbft_xfer_changes_size(const struct pbft_tree_node *page, const struct pbft_xfer_hdr *h, u32 len);
+u32 pbft_xfer_changes_size(const struct pbft_tree_node *page, const struct pbft_xfer_answer *h,
+			   u32 len);
 /* Like pbft_xfer_job_verify(). */
 int pbft_xfer_changes_verify(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 
@@ -282,12 +283,12 @@ u64 pbft_pace_deadline(const struct xfer_pace *p, u64 now);
 
 /* Answer a peer's GET request from our snapshots (serve.c). */
 void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
-		     const struct pbft_xfer_hdr *req, u32 len);
+		     const struct pbft_xfer_get *req, u32 len);
 void pbft_xfer_cache_free(struct pbft_xfer *x);
 
 static inline u32 xfer_chunk_max(const struct pbft_xfer *x)
 {
-	return x->mtu - sizeof(struct pbft_xfer_hdr);
+	return x->mtu - PBFT_XFER_LEN;
 }
 
 static inline u32 chunk_len(const struct pbft_xfer *x, const struct xfer_job *j, u32 chunk)

@@ -96,15 +96,15 @@ static const u8 *page_range(struct pbft_xfer *x, u64 now, u32 peer, const struct
 	return bytes;
 }
 
-static void answer(struct pbft_xfer *x, u32 peer, const struct pbft_xfer_hdr *req,
+static void answer(struct pbft_xfer *x, u32 peer, const struct pbft_xfer_get *req,
 		   enum pbft_xfer_type type, u64 off, const void *data, u32 len)
 {
-	struct pbft_xfer_hdr *h = (void *)x->packet;
+	struct pbft_xfer_answer *h = (void *)x->packet;
 
-	*h = *req;
-	h->type = type;
+	memcpy(h, req, sizeof(*h));
+	h->hdr.type = type;
 	h->more_max = cpu_to_le16(XFER_MORE);
-	h->rest = cpu_to_le16(pbft_pace_pause_ms(&x->pace, x->served_at));
+	h->pause_ms = cpu_to_le16(pbft_pace_pause_ms(&x->pace, x->served_at));
 	h->offset = cpu_to_le64(off);
 	h->len = cpu_to_le32(len);
 	if (len)
@@ -123,7 +123,7 @@ static bool may_answer(struct pbft_xfer *x, u64 now, u32 peer)
 }
 
 /* Send the requested chunks of the encoded @node or, if that is NULL, of a page of @s. */
-static void send_chunks(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req,
+static void send_chunks(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_get *req,
 			const struct pbft_snapshot *s, const u8 *node, u64 total)
 {
 	struct xfer_range r = {
@@ -147,13 +147,13 @@ static void send_chunks(struct pbft_xfer *x, u64 now, u32 peer, const struct pbf
 	}
 }
 
-static void answer_none(struct pbft_xfer *x, u32 peer, const struct pbft_xfer_hdr *req)
+static void answer_none(struct pbft_xfer *x, u32 peer, const struct pbft_xfer_get *req)
 {
 	x->stats.served_none++;
 	answer(x, peer, req, PBFT_XFER_NONE, le64_to_cpu(req->offset), NULL, 0);
 }
 
-static void serve_changes(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req,
+static void serve_changes(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_get *req,
 			  const struct pbft_snapshot *s)
 {
 	const u64 since = min(le64_to_cpu(req->seq), s->seq);
@@ -180,19 +180,17 @@ static void serve_changes(struct pbft_xfer *x, u64 now, u32 peer, const struct p
 		send_chunks(x, now, peer, req, s, c->buf, c->len);
 }
 
-static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req, u32 len)
+static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_get *req, u32 len)
 {
 	const bool changes = req->level == PBFT_TREE_PAGE_LEVEL &&
-			     le16_to_cpu(req->rest) == PBFT_XFER_CHANGES;
+			     le16_to_cpu(req->form) == PBFT_XFER_CHANGES;
 	u8 node[PBFT_TREE_NODE_MAX] __aligned(8);
 	u64 total, off = le64_to_cpu(req->offset);
 	u32 index = le32_to_cpu(req->index);
 	struct pbft_snapshot *s;
-	struct pbft_digest root;
 	bool interior;
 
-	if (len != sizeof(*req) + PBFT_DIGEST_LEN ||
-	    req->level > PBFT_TREE_SKETCH_LEVEL ||
+	if (len != sizeof(*req) || req->level > PBFT_TREE_SKETCH_LEVEL ||
 	    index >= pbft_tree_count(min_t(u32, req->level, PBFT_TREE_PAGE_LEVEL))) {
 		x->stats.unexpected++;
 		return;
@@ -201,8 +199,8 @@ static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer
 		return;
 	x->served_at = now;
 	interior = req->level < PBFT_TREE_PAGE_LEVEL;
-	memcpy(root.b, req->data, sizeof(root.b));
-	s = pbft_store_peer_snapshot(x->st, now, changes ? U64_MAX : le64_to_cpu(req->seq), &root);
+	s = pbft_store_peer_snapshot(x->st, now, changes ? U64_MAX : le64_to_cpu(req->seq),
+				     &req->root);
 	if (!s) {
 		answer_none(x, peer, req);
 		return;
@@ -220,7 +218,7 @@ static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer
 }
 
 void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
-		     const struct pbft_xfer_hdr *req, u32 len)
+		     const struct pbft_xfer_get *req, u32 len)
 {
 	const u64 began = pbft_pace_begin(&x->pace, now), served = x->stats.served;
 
