@@ -38,10 +38,10 @@ CORE = (r"Makefile|kmod/(core|lib|shared)/|uapi/|userspace/include/|"
         r"selftests/(sim/|scenarios/|mutants/|tap)")
 DECODERS = r"kmod/(core/base/|core/core|shared/)|uapi/|userspace/include/|selftests/(fuzz/pro|tap)"
 # These variables of the environment change what a test does.
-ENVIRONMENT = """ACCEL CBMC CC CFLAGS CHANGED COVERAGE_SEEDS DEADLINE ETCD EVERY FIRST FLAVOUR FLIPS
-    FUZZ FUZZ_COUNT HEARTBEAT KDIR KERNELS KFLAGS KVER LDFLAGS LINUX_SOURCE LOOPS OLD OPS OPT
-    PBFT_BIN PBFT_OLD_BIN PLANT PROVE_SUITE RECORDS RELEASE ROUNDS SAMPLES SEED SEEDS SIM_START
-    SOAK_MB SOURCE TEARDOWNS TESTS TRAIT UPDATE VM_CPU VM_QEMU WAIT_MAX""".split()
+ENVIRONMENT = """ACCEL CBMC CC CFLAGS CHANGED COVERAGE_SEEDS DEADLINE DELAY_MS ETCD EVERY FIRST
+    FLAVOUR FLIPS FUZZ FUZZ_COUNT HEARTBEAT KDIR KERNELS KFLAGS KVER LDFLAGS LINUX_SOURCE LOOPS OLD
+    OPS OPT PBFT_BIN PBFT_OLD_BIN PLANT PROVE_SUITE RECORDS RELEASE ROUNDS SAMPLES SEED SEEDS
+    SIM_START SOAK_MB SOURCE TEARDOWNS TESTS TRAIT UPDATE VM_CPU VM_QEMU WAIT_MAX""".split()
 
 
 class Cost(NamedTuple):
@@ -271,6 +271,9 @@ STEPS = [
          each(Test("soak", ["sh", "-c", make("soak")], exclusive=True),
               one("soak-kernel", make("soak-kernel"), vm=True)), "all", "check etcd archives",
          CODE + "|selftests/soak/"),
+    Step("soak-delay", ALL, "the soak with a delay of 10 ms between all machines",
+         each(Test("soak-delay", ["sh", "-c", make("soak DELAY_MS=10")], exclusive=True)), "all",
+         "check etcd archives", CODE + "|selftests/soak/|selftests/bench/wan_link"),
     Step("upgrade", ALL, "four VMs upgrade from the first release",
          each(one("upgrade", make("check-upgrade"), vm=True)),
          inputs=CODE + "|scripts/upgrade"),

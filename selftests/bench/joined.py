@@ -20,9 +20,10 @@ class Joined(Servers):
     """Machine I has the directory mI and the log log-I. Four are set up, but not yet started."""
 
     def __init__(self, stack: ExitStack, parent: Path, init: Sequence[str] = (),
-                 programs: Path = BUILD / "bin", kernel: bool = False, retain: str = "") -> None:
+                 programs: Path = BUILD / "bin", kernel: bool = False, retain: str = "",
+                 host: str = "127.0.0.1") -> None:
         super().__init__(stack, parent)
-        self.programs, self.kernel = programs, kernel
+        self.programs, self.kernel, self.host = programs, kernel, host
         self.conf = self.dir / "cluster/cluster.conf"
         # The last port is for a fifth machine.
         *self.ports, port = free_ports(6, socket.SOCK_STREAM)
@@ -43,7 +44,7 @@ class Joined(Servers):
         return run([self.programs / "pbftctl", *arguments], cwd=self.dir)
 
     def machine(self, i: int) -> str:
-        return f"127.0.0.1:{self.ports[i]}"
+        return f"{self.host}:{self.ports[i]}"
 
     def key(self, client: int) -> Path:
         return self.dir / f"client-{client}.key"
@@ -60,7 +61,7 @@ class Joined(Servers):
 
     def join(self, i: int) -> None:
         self._commands[i] = shlex.split(self.pbftctl(
-            "join", f"cluster/127.0.0.1_{self.ports[i]}.bundle", "--dir", self.dir / f"m{i}",
+            "join", f"cluster/{self.host}_{self.ports[i]}.bundle", "--dir", self.dir / f"m{i}",
             "--name", f"m{i}", *([] if self.kernel else ["--userspace"])))[1:]
 
     def start(self, i: int) -> None:
@@ -77,10 +78,11 @@ class Joined(Servers):
             self.wait_logged(f"log-{i}", "ready")
             self.wait_logged(f"log-{i}", "cluster version is now")
 
-    def start_gateway(self) -> None:
+    def start_gateway(self, environment: "dict[str, str] | None" = None) -> None:
         self.pbftctl("join", "cluster/clients.bundle", "--dir", "app")
         self.spawn("gateway", self.programs / "pbft-etcd", "-c", self.dir / "app/cluster.conf",
-                   "-k", self.dir / "app/client.key", "-l", self.endpoint)
+                   "-k", self.dir / "app/client.key", "-l", self.endpoint,
+                   env={**os.environ, **(environment or {})})
         self.wait_logged("gateway", "listening")
 
     def add_clients(self, count: int) -> None:

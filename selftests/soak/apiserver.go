@@ -6,7 +6,7 @@
 //
 // It fills the store with BYTES of values, and ages it. It then prints a line each second with the
 // writes, the longest wait in ms and the bytes of the state. SIGTERM ends the load. It then checks
-// the history, and prints "checked".
+// the history, and prints "checked". After SIGUSR1 it no longer makes up for the time lost until then.
 //
 // The cluster never has more faults than it tolerates, so any error is a failure. Hence the outcome
 // of each write is known, and the revisions give the order against which all reads are checked.
@@ -66,6 +66,7 @@ var (
 	stopping              atomic.Bool
 	writes, longest, seen atomic.Int64 // seen is the highest revision of any response
 	watchedTo, state      atomic.Int64
+	dueSince              atomic.Int64 // steps that were due before this Unix time in ms are left out
 
 	lock     sync.Mutex // protects the rest
 	written  = map[string][]change{}
@@ -158,9 +159,13 @@ func parallel(count int, run func(int)) func() {
 
 // paced runs a step at this rate until the load ends, and makes up for the time that it has lost.
 func paced(perSecond float64, step func()) {
+	period := time.Duration(float64(time.Second) / perSecond)
 	for next := time.Now(); !stopping.Load(); time.Sleep(time.Until(next)) {
 		step()
-		next = next.Add(time.Duration(float64(time.Second) / perSecond))
+		next = next.Add(period)
+		for next.UnixMilli() < dueSince.Load() {
+			next = next.Add(period)
+		}
 	}
 }
 
@@ -402,8 +407,8 @@ func main() {
 	for key, all := range written {
 		watched[key] = append([]change(nil), all...)
 	}
-	terminated := make(chan os.Signal, 1)
-	signal.Notify(terminated, syscall.SIGTERM)
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGUSR1)
 	for _, kind := range []string{"pods", "events", "masterleases"} {
 		go watch("/registry/"+kind+"/", seen.Load()+1)
 	}
@@ -416,7 +421,9 @@ func main() {
 	})
 	go paced(1, func() { state.Store(must(etcd.Status(ctx, os.Args[1])).DbSize) })
 	go paced(1, func() { fmt.Println("second", writes.Swap(0), longest.Swap(0), state.Load()) })
-	<-terminated
+	for <-signals == syscall.SIGUSR1 {
+		dueSince.Store(time.Now().UnixMilli())
+	}
 	stopping.Store(true)
 	waitForWriters()
 	waitForLists()
