@@ -625,54 +625,13 @@ void pbft_out_release(struct pbft_out *out);
 
 /* ---- status and counters -------------------------------------------------- */
 
+/* base/counters.h says what each field counts. */
 struct pbft_counters {
-	u64 requests;		/* new, authentic requests received */
-	u64 requests_dup;
-	u64 pre_prepares;	/* PRE-PREPAREs accepted */
-	u64 prepares, commits;	/* PREPAREs and COMMITs received and counted */
-	u64 votes_ignored;	/* votes that were duplicates, or outside the view or window */
-	u64 batches;		/* batches committed */
-	u64 batches_null;
-	/*
-	 * Operations in committed batches. A request that packs several operations counts once for
-	 * each.
-	 */
-	u64 ops;
-	u64 replies;
-	u64 view_changes;	/* view changes that this replica started */
-	u64 new_views;		/* views entered */
-	u64 new_views_bad;	/* NEW-VIEWs that were provably invalid */
-	u64 checkpoints;	/* checkpoints that this replica took */
-	u64 stable;
-	u64 fetches;		/* FETCH messages sent for missing batches */
-	/* Batches committed because f + 1 peers reported them in COMMITTED messages. */
-	u64 proofs;
-	u64 state_fetches;
-	u64 evidence;
-	u64 out_dropped;	/* messages not sent: no memory, or the outbox was full */
-	/*
-	 * PRE-PREPAREs that waited for their requests to arrive, or for peers to authenticate them.
-	 */
-	u64 held;
-	u64 clock_refused;	/* PRE-PREPAREs refused for a timestamp too far from our clock */
-	u64 reads;		/* READs answered from the current state, without ordering */
-	u64 reads_refused;	/* READs that the client must resubmit for ordering */
-	/* READs dropped because the client had too many pending, or the outbox was full. */
-	u64 reads_dropped;
-	/*
-	 * Replies built from a result that the application had stored, because our reply cache
-	 * lacked it.
-	 */
-	u64 owed;
-	u64 tentative;		/* batches executed before they were committed */
-	u64 undone;		/* tentative batches that were rolled back */
-	u64 early;		/* votes sent before they were durable: early_vote.c */
-	u64 logged;		/* replies sent on commit, before execution (LOGGED) */
-	u64 reads_held;		/* READs that waited for committed batches to execute */
-	u64 turns;		/* times this replica became the proposer within a view */
-	u64 flush_waits;	/* PRE-PREPAREs, PREPAREs and COMMITs that waited for the journal */
-	u64 slow_proposers;	/* views that this replica left because the proposer was slow */
-	u64 suspicions;		/* times that a client key became suspected */
+	u64 requests, requests_dup, pre_prepares, prepares, commits, votes_ignored, batches;
+	u64 batches_null, ops, replies, view_changes, new_views, new_views_bad, checkpoints;
+	u64 stable, fetches, proofs, state_fetches, evidence, out_dropped, held, clock_refused;
+	u64 reads, reads_refused, reads_dropped, owed, tentative, undone, early, logged;
+	u64 reads_held, turns, flush_waits, slow_proposers, suspicions;
 };
 
 struct pbft_status {

@@ -8,30 +8,10 @@
 #include "lib/stats.h"
 
 static const char * const stat_names[PBFT_STAT_MAX] = {
-	[PBFT_STAT_RX_PACKETS] = "rx_packets",
-	[PBFT_STAT_RX_BYTES] = "rx_bytes",
-	[PBFT_STAT_TX_PACKETS] = "tx_packets",
-	[PBFT_STAT_TX_BYTES] = "tx_bytes",
-	[PBFT_STAT_TX_REPLIES_JOINED] = "tx_replies_joined",
-	[PBFT_STAT_TX_DEFERRED] = "tx_deferred",
-	[PBFT_STAT_TX_NO_ROUTE] = "tx_no_route",
-	[PBFT_STAT_TX_NO_ADDRESS] = "tx_no_address",
-	[PBFT_STAT_TX_NO_KEY] = "tx_no_key",
-	[PBFT_STAT_TX_NOMEM] = "tx_nomem",
-	[PBFT_STAT_TX_ERRORS] = "tx_errors",
-	[PBFT_STAT_HELLO_STALE] = "hello_stale",
-	[PBFT_STAT_INNER_BAD] = "inner_bad",
-	[PBFT_STAT_KEY_CHANGES] = "key_changes",
-	[PBFT_STAT_DAEMON_MESSAGES] = "daemon_messages",
-	[PBFT_STAT_DAEMON_DIRECT] = "daemon_direct",
-	[PBFT_STAT_DAEMON_RING] = "daemon_ring",
-	[PBFT_STAT_DAEMON_RING_ANSWERS] = "daemon_ring_answers",
-	[PBFT_STAT_DAEMON_STALLS] = "daemon_stalls",
-	[PBFT_STAT_READS_CACHED] = "reads_cached",
-	[PBFT_STAT_PEER_SENT] = "peer_sent",
-	[PBFT_STAT_PEER_RECEIVED] = "peer_received",
-	[PBFT_STAT_PEER_LOST] = "peer_lost",
-	[PBFT_STAT_EVENTS_LOST] = "events_lost",
+#define STAT(id, name, help) \
+	[PBFT_STAT_##id] = #name,
+#define USER(name, help)
+#include "shared/host_counters.h"
 };
 
 int pbft_counter_put(struct sk_buff *skb, int attr, const char *prefix,

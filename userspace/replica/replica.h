@@ -80,15 +80,9 @@ struct pbft_replica_stats {
 	u64 rx_packets, rx_bytes, tx_packets, tx_bytes;
 	/* Datagrams dropped, by reason; drops[PBFT_OK] counts the accepted ones. */
 	u64 drops[PBFT_DROP_MAX];
-	/* Client requests inside a PRE-PREPARE, BATCH or RELAY whose MAC for us was invalid. */
-	u64 inner_bad;
-	u64 tx_errors;		/* datagrams the socket did not take */
-	/* Replies dropped because we lack the client's address, which only its HELLO tells us. */
-	u64 tx_no_address;
-	u64 hellos, hellos_old;
-	u64 polls, rx_calls, tx_calls;
-	u64 rx_joined, tx_joined;	/* datagrams coalesced by GRO and GSO */
-	u64 tx_apart;		/* GSO packets that were refused, and sent as single datagrams */
+	/* shared/host_counters.h describes these. */
+	u64 inner_bad, tx_errors, tx_no_address, hellos, hellos_old;
+	u64 polls, rx_calls, tx_calls, rx_joined, tx_joined, tx_apart;
 	bool gso, gro;		/* UDP offloads in use */
 };
 

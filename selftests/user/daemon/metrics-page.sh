@@ -29,6 +29,19 @@ all_exist()
 	[ -s used ]
 }
 
+# Each metric needs a text of its own. A counter without a row gets the text for a newer module's.
+all_described()
+{
+	awk '$2 == "TYPE" { types++ }
+	     $2 == "HELP" {
+		helps++
+		name = $3
+		sub(/^# HELP [^ ]* */, "")
+		if (NF < 2 || /newer module/ || seen[$0]++) { print "# " name ": " $0; bad = 1 }
+	     }
+	     END { exit bad || !types || helps != types }' page
+}
+
 new_cluster
 start 0 --genesis --metrics "$port" --journal j0 --journal-size 16M
 for i in 1 2 3; do start $i --genesis; done
@@ -36,6 +49,7 @@ check "the metrics page has operations, times of all phases, and all peers" with
 check "the metrics server listens on loopback only" \
 	[ "$(ss -Hltn "sport = $port" | awk '{ print $4 }')" = "127.0.0.1:$port" ]
 check "the alerts, dashboard and manual use only metrics that exist" all_exist
+check "each metric has a HELP text of its own" all_described
 
 get -H 'Accept: application/openmetrics-text; version=1.0.0' "$url/metrics" >open
 if /usr/bin/python3 -c 'import prometheus_client' 2>/dev/null; then

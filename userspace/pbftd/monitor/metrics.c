@@ -90,6 +90,22 @@ static void print_journal(const struct page *p, const struct pbft_nl_journal *j)
 	counter(p, "journal_compactions", j->compactions, "Number of journal compactions.");
 }
 
+static const char *counter_help(const char *name)
+{
+	static const char *const rows[][2] = {
+#define COUNTER(field, help) { #field, help },
+#include "core/base/counters.h"
+#define USER(field, help) { #field, help },
+#define STAT(id, field, help) USER(field, help)
+#include "shared/host_counters.h"
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		if (!strcmp(rows[i][0], name))
+			return rows[i][1];
+	return "A counter of a newer module, which this daemon does not know.";
+}
+
 static void print_counters(const struct page *p, const struct pbft_nl_counters *cs)
 {
 	static const char drop[] = "drop_";
@@ -99,7 +115,7 @@ static void print_counters(const struct page *p, const struct pbft_nl_counters *
 	for (c = cs->c; c < cs->c + cs->count; c++)
 		if (strncmp(c->name, drop, strlen(drop)) && strcmp(c->name, "gso") &&
 		    strcmp(c->name, "gro"))
-			counter(p, c->name, c->value, "The counter of this name in pbftctl show.");
+			counter(p, c->name, c->value, counter_help(c->name));
 	family(p, "dropped", "counter", "Datagrams that were dropped; late votes are normal.");
 	for (c = cs->c; c < cs->c + cs->count; c++)
 		if (!strncmp(c->name, drop, strlen(drop)))
@@ -143,7 +159,7 @@ static void print_peers(const struct page *p, const struct pbft_health_query *s)
 	family(p, "peer_delay_seconds", "gauge", "Round-trip time of the peer's last answer.");
 	for_each_replica(i, answered)
 		fprintf(p->f, "pbft_peer_delay_seconds{peer=\"%u\"} %.6f\n", i, s->seen[i].is.delay / 1e9);
-	family(p, "peer_clock_ahead_seconds", "gauge", "How far its clock was ahead of ours then.");
+	family(p, "peer_clock_ahead_seconds", "gauge", "How far the peer's clock was ahead at its last answer.");
 	for_each_replica(i, answered)
 		fprintf(p->f, "pbft_peer_clock_ahead_seconds{peer=\"%u\"} %.6f\n", i,
 			s->seen[i].is.clock_ahead / 1e9);
