@@ -12,7 +12,7 @@ make -s strict B="$B"
 # make does not notice another compiler or other flags.
 recipe=$({ sh -c "${CC:-gcc} --version"; echo "${OPT-}/${CFLAGS-}/${LDFLAGS-}"
 	cat Makefile {userspace,selftests}/*/build.mk; } | sha256sum)
-[ "$(cat "$B/recipe" 2>/dev/null)" = "$recipe" ] || rm -rf "$B"/{obj,pic,fuzz/obj}
+[ "$(cat "$B/recipe" 2>/dev/null)" = "$recipe" ] || rm -rf "$B"/{obj,pic,fuzz/obj,sanitize}
 echo "$recipe" >"$B/recipe"
 # Make modpost run, and repeat its warnings.
 rm -f "$B"/kmod/*/Module.symvers

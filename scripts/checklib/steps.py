@@ -7,8 +7,9 @@ import re
 import subprocess
 import sys
 from pathlib import Path
-from typing import Callable, NamedTuple
+from typing import Callable, Iterable, NamedTuple
 
+from . import sanitized
 from .runner import CPUS, Test
 
 B = os.environ.get("B", "build")
@@ -25,7 +26,7 @@ UNITS = r"selftests/(unit/[^/]+|members|mvcc|redis)/test-"
 # No test runs these benchmarks.
 BENCHMARKS = (r"selftests/(etcd|mvcc)/(lib-)?bench.*\.sh$|selftests/bench/"
               r"(README|fault|keys|rounds|run|snapshot|storage|sustained|targets|wan_link)")
-SPECIAL = (r"selftests/(containers|coverage|model|mutants|soak|tracing)/(?!build\.mk)|"
+SPECIAL = (r"selftests/(containers|coverage|model|mutants|sanitizers|soak|tracing)/(?!build\.mk)|"
            rf"selftests/(user|kselftest)/[^/]+/[^/]+\.sh$|{UNITS}|{BENCHMARKS}|"
            r"selftests/released/.*\.sh$|"
            r"scripts/(blackouts|check-|hibernate|install-test|packaging/(?!\w+\.mk)|upgrade)|"
@@ -66,8 +67,9 @@ def costs() -> dict[str, Cost]:
 
 
 def cost(name: str) -> Cost:
-    """Return the row of a test. On the debug kernel, a kselftest has that of Debian's kernel."""
-    return costs().get(re.sub("^debug-kernel-", "kselftest-", name), Cost())
+    """Return the row of a test. On the debug kernel or under a sanitizer, it has its usual one."""
+    usual = re.sub("^[at]san-", "", re.sub("^debug-kernel-", "kselftest-", name))
+    return costs().get(usual, Cost())
 
 
 @dataclasses.dataclass
@@ -110,6 +112,37 @@ def units(step: str = "units") -> list[Test]:
             found[f"{kind}-{path.stem}"] = [*shell, str(path)]
     return [Test(name, command, limit=1800) for name, command in found.items()
             if (cost(name).step or "units") == step]
+
+
+def under(sanitizer: str, test: Test) -> Test:
+    """Return the test on the programs of sanitize-address or sanitize-thread."""
+    command = [word.replace(f"{B}/bin/", f"{B}/sanitize/{sanitizer}/bin/") for word in test.command]
+    return dataclasses.replace(test, name=f"{sanitizer[0]}san-{test.name}", final_skips=True,
+                               command=["selftests/sanitizers/run.sh", sanitizer, *command])
+
+
+def planted(sanitizer: str) -> Test:
+    return Test(f"{sanitizer[0]}san-planted", ["selftests/sanitizers/planted.sh", sanitizer])
+
+
+def units_named(names: Iterable[str]) -> list[Test]:
+    tests = {test.name: test for test in units() + units("units-more")}
+    if unknown := set(names) - set(tests):
+        sys.exit(f"check: sanitized.py names no test: {' '.join(sorted(unknown))}")
+    return [tests[name] for name in sorted(names)]
+
+
+def asan(more: bool = False) -> list[Test]:
+    """Return the tests with AddressSanitizer and UBSan of continuous integration, or the others."""
+    short = [test for test in units() if test.name.startswith("unit-")]
+    first = short + units_named(sanitized.ADDRESS_IN_CI)
+    tests = [test for test in units() + units("units-more") if test not in first] if more else first
+    return [under("address", test) for test in tests if test.name not in sanitized.NEVER] + (
+        [] if more else [planted("address")])
+
+
+def tsan() -> list[Test]:
+    return [*(under("thread", test) for test in units_named(sanitized.THREADS)), planted("thread")]
 
 
 def sim(more: bool = False) -> list[Test]:
@@ -208,6 +241,8 @@ STEPS = [
 
     Step("units-more", CI, "the tests that build earlier releases, and other long ones",
          functools.partial(units, "units-more"), "userspace", "units", EVERYTHING),
+    Step("asan", CI, "unit tests and many user tests with AddressSanitizer and UBSan", asan,
+         "sanitize-address", "units", EVERYTHING),
     Step("sim-more", CI, "further seeds and modes, and the defences against faulty nodes",
          functools.partial(sim, more=True), programs("pbft-sim", "pbft-sim-drag", "pbft-sim-keys"),
          "build"),
@@ -228,6 +263,16 @@ STEPS = [
          "", "build static", EVERYTHING),
     Step("static-module", ALL, "the module with clang and coccinelle",
          each(*map(static, ("clang", "clang_link", "coccinelle"))), "", "static", EVERYTHING),
+    Step("asan-more", ALL, "the other tests of units and units-more with these sanitizers",
+         functools.partial(asan, more=True), "userspace sanitize-address", "units", EVERYTHING),
+    Step("tsan", ALL, "the daemon's threads with ThreadSanitizer", tsan, "sanitize-thread", "units",
+         EVERYTHING),
+    Step("step-down", ALL, "planned restarts with the default Timeout, on an idle machine",
+         each(Test("step-down-default",
+                   ["env", "TIMEOUT_MS=1000", "sh", "selftests/user/daemon/step-down.sh"],
+                   exclusive=True)),
+         programs("pbftd", "pbftctl", "pbft-kv", "pbft-bench"), "units",
+         CODE + "|selftests/user/daemon/step-down"),
     Step("coverage", ALL, "the tests reach each line of the core",
          each(one("coverage", make("coverage"), tap=False)), "", "build fuzz",
          f"{CODE}|{UNITS}|selftests/coverage/"),

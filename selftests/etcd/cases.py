@@ -5,6 +5,7 @@ import time
 import traceback
 from collections.abc import Callable, Iterator
 from typing import Any
+from unittest import SkipTest
 
 import grpc
 from etcd3.etcdrpc import rpc_pb2 as pb, rpc_pb2_grpc as stubs
@@ -23,6 +24,8 @@ def run(*cases: Callable[[], None]) -> None:
         try:
             case()
             print("pass", name, flush=True)
+        except SkipTest as why:
+            print(f"skip {name} # {why}", flush=True)
         except Exception:
             print(traceback.format_exc()[-3000:], "fail " + name, sep="", flush=True)
 

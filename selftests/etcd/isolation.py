@@ -28,7 +28,7 @@ def is_answered(raw: Raw, method: str, request: bytes) -> None:
 
 
 def shared_event() -> None:
-    """200 watchers that were idle share the bytes of an event, however late they read it"""
+    """200 watchers that were idle get an event, however late they read it"""
     watchers = [json_watch('{"key":"Y29uZmln"}') for _ in range(200)]
     events = metric("events_total")
     server.put(b"config", MEGABYTE)
@@ -38,6 +38,10 @@ def shared_event() -> None:
         with s, s.makefile("rb") as lines:
             size = int(lines.readline(), 16)
             equal(len(json.loads(lines.read(size))["result"]["events"][0]["kv"]["value"]), 1333336)
+
+
+def shared_bytes() -> None:
+    """those watchers share the event's bytes"""
     assert peak_kib(sys.argv[2]) < 60000
 
 
@@ -143,5 +147,5 @@ def at_compaction() -> None:
     watch.close()
 
 
-run(shared_event, unread_watch, message_size, beside_lists, page_beside_lists, unread_lists,
-    many_streams, fragments, at_compaction)
+run(shared_event, shared_bytes, unread_watch, message_size, beside_lists, page_beside_lists,
+    unread_lists, many_streams, fragments, at_compaction)

@@ -117,6 +117,7 @@ cases()
 	while IFS= read -r line; do
 		case $line in
 		'pass '*) ok 0 "${line#pass }" ;;
+		'skip '*) line=${line#skip } && skip "${line% # *}" "${line##* # }" ;;
 		'fail '*) ok 1 "${line#fail }" ;;
 		*) printf '# %s\n' "$line" ;;
 		esac

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0
 """Clients below the level of gRPC, for the gateway that the test's first argument names."""
+import os
 import re
 import socket
 import struct
 import sys
 from pathlib import Path
 from typing import Any
+from unittest import SkipTest
 
 import h2.config
 import h2.connection
@@ -93,6 +95,8 @@ class Raw:
 
 
 def peak_kib(pid: str) -> int:
+    if os.environ.get("SANITIZER"):
+        raise SkipTest("a sanitizer needs more memory")
     return int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text("ascii"))[0])
 
 

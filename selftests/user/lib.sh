@@ -139,6 +139,12 @@ exits()
 	return 1
 }
 
+# check_memory NAME COMMAND...: check, for a bound on memory that a sanitizer's own would exceed
+check_memory()
+{
+	if [ -n "${SANITIZER-}" ]; then skip "$1" "a sanitizer needs more memory"; else check "$@"; fi
+}
+
 # field I NAME: print a field of replica I's status
 field()
 {

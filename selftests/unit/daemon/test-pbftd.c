@@ -4,6 +4,8 @@
  * loopback, each with its database, that are killed, restarted, emptied.
  *
  *	unit-pbftd [path of pbftd]
+ *
+ * The default is the pbftd in $PBFT_BIN, or in build/bin.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -28,7 +30,7 @@
 
 static struct test_cluster tc;
 static struct pbft_client *client;
-static const char *pbftd = "build/bin/pbftd";
+static char *pbftd;
 static char top[64];
 static pid_t pids[N];
 
@@ -621,6 +623,8 @@ int main(int argc, char **argv)
 {
 	if (argc > 1)
 		pbftd = argv[1];
+	else if (asprintf(&pbftd, "%s/pbftd", getenv("PBFT_BIN") ?: "build/bin") < 0)
+		return 1;
 	snprintf(top, sizeof(top), "/tmp/pbft-pbftd-XXXXXX");
 	if (access(pbftd, X_OK) || !mkdtemp(top)) {
 		printf("Bail out! no %s, or no room for files\n", pbftd);

@@ -15,7 +15,7 @@ model()
 {
 	seed=$((seed + 1)) workload=$1 operations=$2
 	shift 2
-	"$USER_TEST/build/bin/pipeline-model" cluster.conf keys/client-101.key 101 "$workload" \
+	"$bin/pipeline-model" cluster.conf keys/client-101.key 101 "$workload" \
 		"$operations" "$seed" "$@" >model.out || return
 	read -r replies reads <model.out
 }

@@ -13,7 +13,7 @@ all_ready
 caught_up
 before=$(field 1 view)
 
-"$USER_TEST/build/bin/faulty-client" -c cluster.conf -k keys/client-101.key --rounds $rounds \
+"$bin/faulty-client" -c cluster.conf -k keys/client-101.key --rounds $rounds \
 	--seconds 300 macs-primary >out 2>&1
 diag "$(cat out)"
 check "the key's correct requests are answered between $rounds wrong ones" grep -q "^sent $rounds " out

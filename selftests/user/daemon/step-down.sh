@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # During planned restarts no client may wait for more than a tenth of Timeout. A retransmission takes
 # a third of that. Timeout is long here, so that the rest covers the seconds for which other tests
-# stall the disk. TIMEOUT_MS=1000 measures with the default Timeout.
+# stall the disk. `make check-all` also runs it alone, with the default: TIMEOUT_MS=1000.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 

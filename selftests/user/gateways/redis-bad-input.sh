@@ -60,8 +60,8 @@ begin 101
 check "a socket that is in use is refused" exits 2 'Address already in use' -l ./redis.sock
 check "the gateway copes with misbehaving clients" \
 	python3 "$USER_TEST/selftests/redis/bad_clients.py" redis.sock
-[ "$(size "$pid")" -lt 60000 ]
-ok $? "the gateway's memory is small after the misbehaving clients: $(size "$pid") KiB"
+check_memory "the gateway's memory is small after the misbehaving clients: $(size "$pid") KiB" \
+	[ "$(size "$pid")" -lt 60000 ]
 
 kill -9 "$pid"
 within 60 gone "$pid"

@@ -108,8 +108,8 @@ value=$(printf %060000d 0)
 seq 700 | sed "s/\$/\\t$value/" >large
 # shellcheck disable=SC3045 # dash and bash have ulimit -v
 in_32m() { (ulimit -v 32000 && kv 100 -q "$@" >out); }
-check "42 MB are loaded in 32 MB of address space" in_32m load large
-check "42 MB are verified in 32 MB of address space" in_32m verify large
+check_memory "42 MB are loaded in 32 MB of address space" in_32m load large
+check_memory "42 MB are verified in 32 MB of address space" in_32m verify large
 
 empty_cluster --service redis --sync always
 "$bin/pbft-redis" -c cluster.conf -k keys/client-101.key -l ./redis.sock 2>gateway.log &

@@ -6,7 +6,7 @@
 
 passes()
 {
-	TEST_STATE_FORMAT_2=1 "$USER_TEST/build/bin/$1" >out 2>&1 && return
+	TEST_STATE_FORMAT_2=1 "$bin/$1" >out 2>&1 && return
 	grep -v '^ok' out | sed 's/^/# /'
 	return 1
 }

@@ -24,7 +24,7 @@ stop 3 && agree rekey && run 3
 check "wait follows a daemon into an epoch that it has missed" votes 3
 
 stop 3
-check "a limited address space is named" fails_with 'address space' 'ulimit -v 2000000 && exec'
+check_memory "a limited address space is named" fails_with 'address space' 'ulimit -v 2000000 && exec'
 if command -v strace >/dev/null; then
 	check "so is a file system without locks" fails_with 'No locks' \
 		'exec strace -f -o /dev/null -e trace=flock -e inject=flock:error=ENOLCK'
