@@ -57,8 +57,8 @@ struct flood {
 };
 
 /*
- * Let peer @from send 10000 requests in one second, cycling through @n pages of @src. Encoding a
- * page takes one simulated ms. Return how many requests were answered and pages encoded.
+ * Let peer @from send 10000 requests in one second, cycling through up to @n pages of @src.
+ * Encoding a page takes one simulated ms. Return how many requests were answered and pages encoded.
  */
 static struct flood flood(struct pbft_store *src, u32 from, u32 n)
 {
@@ -66,9 +66,10 @@ static struct flood flood(struct pbft_store *src, u32 from, u32 n)
 	u32 pages[900], page = 0, i;
 	u64 began = clock_now;
 
-	for (i = 0; i < n; page++)
+	for (i = 0; i < n && page < ARRAY_SIZE(src->tree.page); page++)
 		if (src->tree.page[page].size)
 			pages[i++] = page;
+	n = i;
 	clock_step = MS;
 	for (i = 0; i < 10000; i++) {
 		now += MS / 10;

@@ -268,7 +268,8 @@ int main(void)
 	test_settings(PBFT_REC_CHECKPOINT, p.cfg.k + 1, "CheckpointInterval");
 	test_settings(PBFT_REC_PRE_PREPARED, p.cfg.l + 1, "Window");
 	test_settings(PBFT_REC_PREPARED, 1, "configuration");
-	test_settings(PBFT_REC_CHECKPOINT, (S64_MAX / p.cfg.k + 1) * p.cfg.k, "configuration");
+	test_settings(PBFT_REC_CHECKPOINT, ((u64)S64_MAX / p.cfg.k + 1) * p.cfg.k,
+		      "configuration");
 	test_end(false);
 	test_end(true);
 	test_failures();
