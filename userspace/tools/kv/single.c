@@ -161,7 +161,7 @@ void print_value(const struct tool *t, const char *name, const void *data, u32 l
 		print_json_line(o);
 		return;
 	}
-	fwrite(data, 1, len, stdout);
+	fwrite(len ? data : "", 1, len, stdout);
 	if (!t->nul)
 		putchar('\n');
 }
