@@ -31,6 +31,7 @@ from torturelib.common import python_files              # noqa: E402
 
 MB = 10**6
 RETAIN = 15             # seconds of history
+RATE = 300              # writes a second, by default
 MEAN_VALUE = 2100       # bytes
 # These sizes move in large steps, so less growth is no sign of a leak.
 LEAST_GROWTH = {"resident": 8 * MB, "files": 2 * MB, "pages": 2 * MB, "state": MB}
@@ -288,12 +289,16 @@ class Soak:
         length = (self.now() - since) / PARTS
         parts = [[s for s in self.samples if (s.at - since) // length == part]
                  for part in range(PARTS)]
-        if not all(parts):
-            raise Failed("a part of the undisturbed time has no sample")
         for kind, allowed in LEAK.items():
             leaks = {}
-            for name in getattr(self.samples[-1], kind):
-                floors = [min(getattr(s, kind)[name] for s in part) for part in parts]
+            if kind == "heap":      # its buffers grow no less at a lower rate
+                allowed = max(allowed, allowed * RATE // self.options.rate)
+            for name in {name: 0 for part in parts for s in part for name in getattr(s, kind)}:
+                sizes = ([getattr(s, kind)[name] for s in part if name in getattr(s, kind)]
+                         for part in parts)
+                floors = [min(part) for part in sizes if part]
+                if len(floors) < PARTS // 2:
+                    raise Failed(f"{name} has too few samples in the undisturbed time")
                 leaks[name] = (median(late - early for early, late in pairwise(floors)) /
                                (self.options.rate * length))
             if leaks:
@@ -406,7 +411,7 @@ def enter_vm(client: Path, seed: int, size: int) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--size", type=int, default=1000, metavar="MB", help="of all values")
-    parser.add_argument("--rate", type=int, default=300, help="writes a second")
+    parser.add_argument("--rate", type=int, default=RATE, help="writes a second")
     parser.add_argument("--absence", type=int, default=60, metavar="SECONDS",
                         help="for which one replica stays stopped")
     parser.add_argument("--seed", type=int, default=random.getrandbits(31))
