@@ -186,6 +186,7 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer, const 
 	struct pbft_instance *inst = r->inst;
 	u32 mtu = datagram_max(inst), count = pbft_frag_count(mtu, len), i, size;
 	u32 each = sizeof(struct pbft_fragment) + pbft_frag_size(mtu) + trailer_len(inst);
+	const u32 burst = get_random_u32();
 	u64 id = pbft_frag_id(msg, len);
 	struct pbft_outgoing out;
 	bool gso = false;
@@ -193,8 +194,14 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer, const 
 	void *frag;
 
 	for (i = 0; i < count; i++) {
+		const u32 index = pbft_frag_order(burst, count, i);
+
 		if (!places) {
-			places = min_t(u32, count - i, FRAGMENTS_GSO);
+			/* The message's last fragment is shorter, and so has to end a GSO packet. */
+			places = 1;
+			while (places < FRAGMENTS_GSO && i + places < count &&
+			       pbft_frag_order(burst, count, i + places - 1) != count - 1)
+				places++;
 			gso = pbft_outgoing_alloc_gso(&out, places, each);
 		}
 		if (!gso) {
@@ -206,7 +213,7 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer, const 
 		}
 		frag = pbft_outgoing_tail(&out);
 		size = pbft_frag_build(frag, mtu, &inst->wire,
-				       inst->conf.self.self, msg, len, id, i);
+				       inst->conf.self.self, msg, len, id, index);
 		set_key_id(frag, r->key_id);
 		pbft_outgoing_put(&out, size);
 		if (!finish(r, peer, &out, size, true, p->hash)) {

@@ -42,6 +42,7 @@ bench-machines:
 	scripts/deps.sh build vm bench
 	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,$(bench-progs)) bench-module
 	B=$(B) $(bench)/machines.py $(ARGS)
+	$(if $(ARGS),,$(bench)/chart.py $(B)/bench/machines.md $(B)/bench/machines.svg)
 
 .PHONY: bench-targets
 ## bench-targets: measure the manual's figures (40 minutes); PARTS names some of targets.py

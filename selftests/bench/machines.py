@@ -13,7 +13,6 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Callable, NamedTuple, Optional, TypeVar
 
-import chart
 from benchlib import report, vm
 from local import BUILD, Failed
 
@@ -234,8 +233,6 @@ def main() -> int:
     out = Path(BUILD, "bench")
     out.mkdir(exist_ok=True)
     (out / "machines.md").write_text(text)
-    if not args.loads:
-        chart.draw(text, out / "machines.svg")
     (out / "machines.json").write_text(json.dumps(
         {kind: {name: result._asdict() for name, result in results.items()}
          for kind, results in (("kernel", kernel), ("userspace", user))}, indent=1))

@@ -114,7 +114,7 @@ static void falsify_result(const u8 *op, u32 op_len, u8 *result, u32 len)
 	struct mvcc_reader r = { result, len, false };
 
 	mvcc_get_bytes(&r, 2 + 5 + 12 + 9);
-	if (op_len > 2 && op[1] == MVCC_OP_REQUESTS && op[2] == PBFT_MVCC_RANGE &&
+	if (op_len > 2 && (op[1] & ~MVCC_SPARSE) == MVCC_OP_REQUESTS && op[2] == PBFT_MVCC_RANGE &&
 	    forge_value(skip_version(&r)))
 		return;
 	if (len >= 10)
@@ -130,7 +130,7 @@ static enum behaviour falsify(const u8 *op, u32 op_len, u8 *result, u32 *len)
 	replace_text(result, *len);
 	if (op[0] != MVCC_MAGIC) {
 		result[*len - 1] ^= 1;
-	} else if (op[1] != MVCC_OP_EVENTS) {
+	} else if ((op[1] & ~MVCC_SPARSE) != MVCC_OP_EVENTS) {
 		falsify_result(op, op_len, result, *len);
 	} else if (*len >= EVENTS_HEAD) {
 		falsify_events(op, result, len, b);

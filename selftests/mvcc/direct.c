@@ -206,7 +206,7 @@ static u32 run_reads(void)
 /* ---- mocks of the clock and of libpbft's client, substituted with --wrap ----------- */
 
 __typeof__(pbft_client_submit) __wrap_pbft_client_submit, __wrap_pbft_client_read,
-			       __wrap_pbft_client_long_poll;
+			       __wrap_pbft_client_long_poll, __wrap_pbft_client_read_bulk;
 __typeof__(pbft_client_read_packed) __wrap_pbft_client_read_packed;
 __typeof__(pbft_client_poll) __wrap_pbft_client_poll;
 __typeof__(pbft_client_deadline) __wrap_pbft_client_deadline;
@@ -247,6 +247,12 @@ int __wrap_pbft_client_read_packed(struct pbft_client *c, const void *op, u32 le
 }
 
 int __wrap_pbft_client_long_poll(struct pbft_client *c, const void *op, u32 len, u64 timeout,
+				 pbft_done_fn done, void *arg)
+{
+	return __wrap_pbft_client_read(c, op, len, timeout, done, arg);
+}
+
+int __wrap_pbft_client_read_bulk(struct pbft_client *c, const void *op, u32 len, u64 timeout,
 				 pbft_done_fn done, void *arg)
 {
 	return __wrap_pbft_client_read(c, op, len, timeout, done, arg);
@@ -307,6 +313,8 @@ void direct_open(u64 limit)
 	};
 	pbft_voters_init(&voters, &cluster.cfg);
 	client = (struct pbft_client){ .transport = &transport, .cluster = &cluster };
+	pbft_read_window_init(&client);
+	direct.client = &client;
 	open_store(limit);
 	must(pbft_mvcc_open(&direct.m, &client));
 	INIT_LIST_HEAD(&to_order);

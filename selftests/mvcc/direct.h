@@ -18,6 +18,7 @@
 struct direct {
 	struct pbft_store *st;
 	struct pbft_waiters waiters;
+	struct pbft_client *client;	/* only its fields are real */
 	struct pbft_mvcc *m;
 	u64 agreed;		/* timestamp that the next batch will get */
 	bool ticking;		/* the simulated voters advance the lease clock */

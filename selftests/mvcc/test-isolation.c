@@ -139,12 +139,39 @@ static const char *const layouts[MVCC_OPCODES] = {
 	[PBFT_MVCC_REVOKE] = "l", [PBFT_MVCC_LEASE] = "lK4", [PBFT_MVCC_LEASES] = "4",
 	[PBFT_MVCC_STATUS] = "v?r", [MVCC_OP_REQUESTS] = "q?qq", [MVCC_OP_UPLOAD] = "u",
 	[MVCC_OP_COMMIT] = "c", [MVCC_OP_PAGE] = "vb314r", [MVCC_OP_VALUE] = "vb3b",
-	[MVCC_OP_EVENTS] = "Pv4v8r?d?e",
+	[MVCC_OP_EVENTS] = "Pv4v8r?d?e", [MVCC_OP_VALUES] = "b3svb3?vb3", [MVCC_OP_WATCH] = "vr",
+	[MVCC_OP_MANY] = "m?m?m",
 };
+
+static void put_field(char field);
+
+static void put_fields(u8 opcode)
+{
+	for (const char *f = layouts[opcode]; *f && (*f != '?' || one_in(2)); f++)
+		put_field(*f);
+}
+
+static void put_part(void)
+{
+	const size_t start = w.len;
+	u8 opcode;
+
+	do {
+		opcode = random_below(MVCC_OPCODES);
+	} while (!mvcc_is_brief(opcode));
+	w.len += 4;
+	mvcc_put(&w, opcode, 1);
+	put_fields(opcode);
+	mvcc_patch(&w, start, w.len - start - 4, 4);
+}
 
 static void put_field(char field)
 {
-	if (field == 'v')
+	if (field == 'm')
+		put_part();
+	else if (field == 's')
+		mvcc_put(&w, MVCC_PIECE, 4);
+	else if (field == 'v')
 		put_revision();
 	else if (field == 'l')
 		put_lease();
@@ -177,8 +204,8 @@ static void random_operation(void)
 	op[0] = one_in(3) ? MVCC_MAGIC_LONG : MVCC_MAGIC;
 	op[1] = layouts[opcode] ? opcode : MVCC_OP_REQUESTS;
 	w.len = 2;
-	for (const char *f = layouts[op[1]]; *f && (*f != '?' || one_in(2)); f++)
-		put_field(*f);
+	put_fields(op[1]);
+	op[1] |= one_in(3) ? MVCC_SPARSE : 0;
 	while (one_in(8)) {
 		const u8 bit = 1 << random_below(8);
 

@@ -54,7 +54,7 @@ static void costs(void)
 	s64 head;
 
 	direct_open(1u << 30);
-	pbft_store_enable_version(direct.st, 4);
+	pbft_store_enable_version(direct.st, PBFT_CLUSTER_VERSION_MAX);
 	watch(&w, "quiet", "", 0);
 	direct_run(10 * SEC);
 	ok(!direct.ordered && direct.reads <= 22, "an idle watch polls twice a second, outside the log");

@@ -366,6 +366,10 @@ static void take_read(struct fake *fk, u32 replica, const struct pbft_request *r
 		return;
 	}
 	r->reads++;
+	if (fk->serve_read) {
+		fk->serve_read(replica, req);
+		return;
+	}
 	if (r->way & FAKE_SILENT)
 		return;
 	memset(m, 0, sizeof(*m));

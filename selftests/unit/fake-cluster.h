@@ -95,6 +95,8 @@ struct fake {
 	bool stale_older;	/* answer STALE to REQUESTs of an older session */
 	bool lose_fragment;	/* every copy of a fragmented message lacks one fragment */
 	bool long_reads;	/* only the designated replier sends a READ's result */
+	/* If set, this answers each authentic READ instead of the replica. */
+	void (*serve_read)(u32 replica, const struct pbft_request *req);
 	/* Pad results to this length; 0: a result is "r:" followed by the operation. */
 	u32 result_len;
 	u8 status;

@@ -54,7 +54,7 @@ int pbft_client_reserve(struct pbft_client *c, u32 n)
 	if (n <= c->capacity)
 		return 0;
 	peers = calloc(n, sizeof(*peers));
-	votes = calloc((size_t)(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS) * n, sizeof(*votes));
+	votes = calloc((size_t)(PBFT_CLIENT_WINDOW + PBFT_READ_SLOTS) * n, sizeof(*votes));
 	if (!peers || !votes) {
 		free(peers);
 		free(votes);
@@ -71,7 +71,7 @@ int pbft_client_reserve(struct pbft_client *c, u32 n)
 	c->capacity = n;
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
 		c->slots[i].votes = votes + (size_t)i * n;
-	for (i = 0; i < PBFT_CLIENT_READS; i++)
+	for (i = 0; i < PBFT_READ_SLOTS; i++)
 		c->reads[i].votes = votes + (size_t)(PBFT_CLIENT_WINDOW + i) * n;
 	return 0;
 }
@@ -118,6 +118,7 @@ static int open_session(struct pbft_client *c, const u8 private_key[32])
 	c->next_t = 1;
 	pbft_client_next_session(c, 0);
 	pbft_client_timer_init(c, now_ns());
+	pbft_read_window_init(c);
 	pbft_client_hello(c, c->hello_wait);
 	return 0;
 }
@@ -193,6 +194,9 @@ static void free_slots(struct slot *slots, u32 count)
 		free(slots[i].msg.data);
 		for (j = 0; j < BODIES; j++)
 			free(slots[i].body[j].bytes.data);
+		if (slots[i].reasm)
+			pbft_reasm_free(slots[i].reasm);
+		free(slots[i].reasm);
 	}
 }
 
@@ -204,7 +208,7 @@ void pbft_client_free(struct pbft_client *c)
 	}
 	pbft_packer_free(c->packer);
 	free_slots(c->slots, PBFT_CLIENT_WINDOW);
-	free_slots(c->reads, PBFT_CLIENT_READS);
+	free_slots(c->reads, c->reads_used);
 	clear_peers(c);
 	explicit_bzero(c->private_key, sizeof(c->private_key));
 	free(c->votes);
@@ -319,7 +323,7 @@ static int may_submit(struct pbft_client *c, const void *op, u32 len, pbft_done_
 		return -EMSGSIZE;
 	if (!pbft_transport_claim(c->transport) || c->stale)
 		return c->left_behind ?: -ESTALE;
-	return has_free_index(c) && c->owed < PBFT_CLIENT_OWED ? 0 : -EAGAIN;
+	return has_free_index(c) && may_owe_more(c) ? 0 : -EAGAIN;
 }
 
 static struct callback new_callback(u64 timeout, pbft_done_fn done, void *arg)

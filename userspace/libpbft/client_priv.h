@@ -36,7 +36,10 @@
 /* How long we avoid asking a replica for full results after it has failed to send one. */
 #define AVOID_NS	(5 * NSEC_PER_SEC)
 #define PBFT_CLIENT_READS	16	/* maximum number of outstanding unordered reads */
-/* Maximum number of outstanding operations, counting both ordered ones and unordered reads. */
+/* So many more can be bulk reads, which continue a large transfer (read_window.c). */
+#define PBFT_BULK_READS		48
+#define PBFT_READ_SLOTS		(PBFT_CLIENT_READS + PBFT_BULK_READS)
+/* Maximum number of outstanding operations, counting ordered ones and reads, but no bulk reads. */
 #define PBFT_CLIENT_OWED	(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS)
 /*
  * The number of tables in which a client reassembles one replica's fragmented replies. The fragment
@@ -70,6 +73,10 @@ struct peer {
 	 * time. 0: no such failure.
 	 */
 	u64 avoid_until;
+	/* Until this time, a read whose replies differ does not wait for this replica's. */
+	u64 absent_until;
+	u64 quickest;		/* the time that it takes to answer a bulk read that does not queue */
+	u64 lateness;		/* moving average of how long after the quorum its results arrive */
 	bool heard;
 	/* The client's newest session, according to this replica's last refusal of a HELLO. */
 	u64 known_session;
@@ -96,6 +103,15 @@ struct subclient {
 	u32 index, tried;
 	/* When we last renewed our lease on the id, by a HELLO to all replicas. */
 	u64 renewed_at;
+};
+
+/* The congestion control of bulk reads (read_window.c). */
+struct read_window {
+	u32 bytes;		/* of the results that may be outstanding */
+	u32 threshold, most;	/* for @bytes: where it begins to grow slowly, and where it stops */
+	u64 lossy;		/* the repliers whose last result has lost a part of its burst */
+	u64 halved_at;
+	u64 repeat_at;		/* no bulk read is repeated before this time */
 };
 
 struct pbft_client {
@@ -158,8 +174,15 @@ struct pbft_client {
 	int called;		/* callbacks run during the current pbft_client_poll() */
 	struct slot slots[PBFT_CLIENT_WINDOW];
 	/* Slots for unordered reads. Reads are numbered separately from ordered requests. */
-	struct slot reads[PBFT_CLIENT_READS];
+	struct slot reads[PBFT_READ_SLOTS];
+	u32 reads_used;		/* no later slot of @reads has ever been used */
 	u32 reading;		/* number of @reads that are in use */
+	u32 reading_bulk;	/* those of them from PBFT_CLIENT_READS on, which are bulk reads */
+	struct read_window bulk;
+	u64 slow_repliers;	/* they are asked for a read's full result only now and then */
+	u64 slow_tried_at;
+	/* When a part of a large result last arrived, and when its read was sent. */
+	u64 flowing_at, flowing_sent;
 	u64 last_read;
 	/*
 	 * Bitmap of the quorum that answered fastest, to which reads are sent first; 0: send to
@@ -295,6 +318,27 @@ static inline bool has_free_slot(const struct pbft_client *c)
 	return c->next_t < c->oldest + PBFT_CLIENT_WINDOW;
 }
 
+static inline bool may_owe_more(const struct pbft_client *c)
+{
+	return c->owed < PBFT_CLIENT_OWED + c->reading_bulk;
+}
+
+static inline bool has_free_read(const struct pbft_client *c)
+{
+	return c->reading < PBFT_CLIENT_READS + c->reading_bulk;
+}
+
+static inline bool is_bulk(const struct pbft_client *c, const struct slot *s)
+{
+	return s >= c->reads + PBFT_CLIENT_READS;
+}
+
+/* Return the best estimate of how long a quorum takes to answer a read. */
+static inline u64 read_round_trip(const struct pbft_client *c)
+{
+	return c->read_rtt ?: c->round_trip;
+}
+
 static inline bool has_free_index(const struct pbft_client *c)
 {
 	return !(c->undecided & BIT_ULL(c->next_op % PBFT_CLIENT_WINDOW));
@@ -401,11 +445,10 @@ void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_copy(struct pbft_client *c, struct slot *s, u64 now);
 /* Send all replicas a copy of the request in @s that asks none of them for a large result. */
 void pbft_client_ask_digests(struct pbft_client *c, struct slot *s);
-/*
- * Send the read in @s to the replicas in the bitmap @to. The first call chooses which of them is to
- * send the full result.
- */
-void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to, u64 now);
+/* Let a replica of the bitmap @among send the full result of the read in @s. */
+void pbft_client_set_replier(struct pbft_client *c, struct slot *s, u64 among, u64 now);
+/* Send the read in @s to the replicas in the bitmap @to. */
+void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to);
 /*
  * Queue a message for all replicas, with a MAC for each. @data must not change before
  * pbft_transport_flush().
@@ -454,11 +497,56 @@ bool pbft_client_new_read(struct pbft_client *c, struct slot *s, enum slot_kind 
  */
 int pbft_client_read_packed(struct pbft_client *c, const void *op, u32 len, pbft_done_fn done,
 			    void *arg);
+/*
+ * Like pbft_client_read(), for a read that continues a large transfer, and whose result no later
+ * write changes. The caller keeps the results that it expects within c->bulk.bytes.
+ */
+int pbft_client_read_bulk(struct pbft_client *c, const void *op, u32 len, u64 timeout,
+			  pbft_done_fn done, void *arg);
 void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_read_pump(struct pbft_client *c, u64 now);
 void pbft_client_read_expire(struct pbft_client *c, u64 now);
 u64 pbft_client_read_deadline(const struct pbft_client *c);
 void pbft_client_read_end(struct pbft_client *c, int err);
+
+/* read_votes.c */
+/* How the replies to a read compare. Except for @best, the fields are bitmaps of replicas. */
+struct read_tally {
+	const struct vote *best;	/* a reply of the heaviest agreeing group, or NULL */
+	u64 agreeing;		/* that group */
+	u64 differing, refusing;
+	u64 missing;		/* they have been asked, and have not answered */
+	bool agreed;		/* @agreeing is a quorum */
+};
+
+struct read_tally pbft_read_tally(const struct pbft_client *c, const struct slot *s);
+
+/* read_repeat.c: a function that returns false has given up, and the read is to be ordered. */
+/* Return how long a read first waits for a quorum. */
+u64 pbft_read_timeout(const struct pbft_client *c);
+/* Send the read in @s to the replicas in @to, as if for the first time. */
+void pbft_read_begin(struct pbft_client *c, struct slot *s, u64 to, u64 now);
+/* Send the read to the replicas that have not been asked yet. Return false if there are none. */
+bool pbft_read_ask_others(struct pbft_client *c, struct slot *s, u64 now);
+/* Call this after each reply that leaves the read without a result. */
+bool pbft_read_await_body(struct pbft_client *c, struct slot *s, const struct read_tally *t, u64 now);
+/* Call this when no quorum can agree any more. */
+bool pbft_read_disputed(struct pbft_client *c, struct slot *s, const struct read_tally *t, u64 now);
+/* Call this for each fragment from the replier. Its result has @count. */
+void pbft_read_fragment_arrived(struct pbft_client *c, struct slot *s, u32 count, u64 now);
+/* Call this at slot_resend_due(). */
+bool pbft_read_overdue(struct pbft_client *c, struct slot *s, u64 now);
+
+/* read_window.c */
+void pbft_read_window_init(struct pbft_client *c);
+/* Adjust the window, and judge the replier, after the read in @s has got its result @body. */
+void pbft_read_delivered(struct pbft_client *c, const struct slot *s, const struct body *body, u64 now);
+/* The replies of @senders to the read in @s have been lost, or several of their fragments. */
+void pbft_read_lost(struct pbft_client *c, const struct slot *s, u64 senders, u64 now);
+/* Record that a full result from @replier has come @late after the quorum, or has not come in that time. */
+void pbft_read_judge_replier(struct pbft_client *c, u32 replier, u64 late);
+/* Return those replicas of @among that may be asked for a full result now. */
+u64 pbft_read_repliers(struct pbft_client *c, u64 among, u64 now);
 
 /* audit.c: record an authentic reply, to compare it with those of the other replicas later */
 void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,

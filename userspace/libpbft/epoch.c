@@ -40,9 +40,11 @@ static void move_client(struct pbft_client *c, u64 now)
 	const int rc = pbft_client_derive_keys(c, c->private_key);
 
 	move_slots(c, c->slots, PBFT_CLIENT_WINDOW);
-	move_slots(c, c->reads, PBFT_CLIENT_READS);
+	move_slots(c, c->reads, c->reads_used);
 	c->view = 0;
 	c->read_quorum = 0;
+	c->slow_repliers = 0;
+	c->bulk.lossy = 0;
 	c->backoff = 0;
 	/*
 	 * Resend the requests only if we could derive keys for the new epoch. If not, move() fails

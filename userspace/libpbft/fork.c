@@ -63,9 +63,10 @@ static void reopen_client(struct pbft_client *c)
 		pbft_link_reseed(&c->peers[i].link);
 	c->oldest = c->next_t;
 	c->undecided = 0;
-	for (u32 i = 0; i < PBFT_CLIENT_READS; i++)
+	for (u32 i = 0; i < c->reads_used; i++)
 		c->reads[i].state = SLOT_FREE;
 	c->reading = 0;
+	c->reading_bulk = 0;
 	if (c->packer)
 		pbft_packer_reset(c);
 	c->left_behind = pbft_subclient_begin(c);

@@ -102,7 +102,7 @@ void pbft_pack_read_pump(struct pbft_client *c, u64 now)
 		k->queued = 0;
 		k->alone = 0;
 	}
-	while (k->queued && c->reading < PBFT_CLIENT_READS)
+	while (k->queued && has_free_read(c))
 		assign_slot(c, pbft_client_free_read(c));
 	order_reads(c);
 }
@@ -111,7 +111,7 @@ bool pbft_pack_read_is_due(const struct pbft_client *c)
 {
 	const struct packer *k = c->packer;
 
-	return (k->queued && (c->reading < PBFT_CLIENT_READS || !slot_will_be_free(c))) ||
+	return (k->queued && (has_free_read(c) || !slot_will_be_free(c))) ||
 	       (k->to_order && has_free_index(c));
 }
 

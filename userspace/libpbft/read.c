@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Read-only operations (protocol.rst, "Reads"). Every replica answers from its own state, and the
- * client accepts the result on which a quorum agrees. If no quorum can agree, or none does in time,
- * the client submits the read as an ordered operation.
+ * client accepts the result on which a quorum agrees. If no quorum can agree, the client submits the
+ * read as an ordered operation. If replies are only missing, it repeats the read (read_repeat.c).
  *
  * A client that reads often asks only the quorum that answered first the last time. It asks the
  * other replicas as soon as that quorum disagrees or is slow. It also sends an occasional read to
@@ -13,11 +13,7 @@
 
 #include "pack.h"
 
-/*
- * How long all reads are sent as ordered requests after an unordered read has timed out
- * (TIMED_OUT_NS) or has been refused (REFUSED_NS).
- */
-#define TIMED_OUT_NS	(5 * NSEC_PER_SEC)
+/* How long small reads are sent as ordered requests after replicas have refused one. */
 #define REFUSED_NS	NSEC_PER_SEC
 /* A client sends this many reads to all replicas before it starts to ask only a quorum. */
 #define READS_TO_ALL	256
@@ -32,11 +28,6 @@
  * twice the usual round-trip time plus QUORUM_SLACK.
  */
 #define QUORUM_SLACK	NSEC_PER_MSEC
-/*
- * Once a quorum agrees on a digest, the client waits for the full result for twice as long as that
- * took, but at least this long. The replica that is to send it may have stopped.
- */
-#define BODY_WAIT	(30 * NSEC_PER_MSEC)
 
 struct slot *pbft_client_free_read(struct pbft_client *c)
 {
@@ -61,6 +52,8 @@ bool pbft_client_new_read(struct pbft_client *c, struct slot *s, enum slot_kind 
 	pbft_client_begin(c, s, op, len);
 	((struct pbft_hdr *)s->msg.data)->type = PBFT_READ;
 	c->reading++;
+	c->reading_bulk += is_bulk(c, s);
+	c->reads_used = max_t(u32, c->reads_used, s - c->reads + 1);
 	return true;
 }
 
@@ -84,7 +77,7 @@ static int enqueue(struct pbft_client *c, const void *op, u32 len, bool waits,
 static bool may_read(const struct pbft_client *c, u32 len, bool waits, u64 now)
 {
 	return c->cluster->cfg.read_only && !c->stale && len <= pbft_read_op_max(c) &&
-	       (now >= c->order_until || waits) && c->owed < PBFT_CLIENT_OWED;
+	       (now >= c->order_until || waits) && may_owe_more(c);
 }
 
 static int start(struct pbft_client *c, const void *op, u32 len, u64 timeout, bool waits,
@@ -119,6 +112,25 @@ int pbft_client_long_poll(struct pbft_client *c, const void *op, u32 len, u64 ti
 	return start(c, op, len, timeout, true, done, arg);
 }
 
+/* Bulk reads are not ordered because small ones are, unless an audit asks for that. */
+int pbft_client_read_bulk(struct pbft_client *c, const void *op, u32 len, u64 timeout,
+			  pbft_done_fn done, void *arg)
+{
+	struct slot *s = c->reads + PBFT_CLIENT_READS;
+
+	if (c->reading_bulk == PBFT_BULK_READS || !pbft_transport_claim(c->transport) ||
+	    !may_read(c, len, !c->audit, now_ns()))
+		return pbft_client_read(c, op, len, timeout, done, arg);
+	while (s->state != SLOT_FREE)
+		s++;
+	if (!pbft_client_new_read(c, s, SLOT_OPERATION, op, len))
+		return -ENOMEM;
+	s->callback = (struct callback){ true, expires_at(now_ns(), timeout), done, arg };
+	s->read.beside = c->reading_bulk - 1;
+	pbft_client_submitted(c);
+	return 0;
+}
+
 int pbft_client_read_packed(struct pbft_client *c, const void *op, u32 len, pbft_done_fn done,
 			    void *arg)
 {
@@ -137,6 +149,7 @@ static void release(struct pbft_client *c, struct slot *s)
 {
 	s->state = SLOT_FREE;
 	c->reading--;
+	c->reading_bulk -= is_bulk(c, s);
 }
 
 /* Complete a read. Its slot is freed first, so that the callback can submit another read. */
@@ -183,17 +196,19 @@ static void order(struct pbft_client *c, struct slot *s)
 
 /* ---- choosing the replicas ------------------------------------------------ */
 
+/* A bulk read goes to all replicas, so that no single one can delay its quorum. */
 static void send_read(struct pbft_client *c, struct slot *s, u64 now)
 {
 	const u64 t_base = c->cluster->cfg.t_base;
 	const bool to_all = !c->read_quorum || s->waits || c->audit || s->t <= READS_TO_ALL ||
-			    now - c->read_all_at >= t_base / 40 || now < c->read_all_until;
+			    is_bulk(c, s) || now - c->read_all_at >= t_base / 40 ||
+			    now < c->read_all_until;
 
 	s->state = SLOT_SENT;
-	s->asked = 0;
 	s->first_sent = now;
 	s->measures = to_all && !s->waits;
-	pbft_client_transmit_read(c, s, to_all ? all_replicas(c) : c->read_quorum, now);
+	s->read = (struct read_progress){ .beside = s->read.beside };
+	pbft_read_begin(c, s, to_all ? all_replicas(c) : c->read_quorum, now);
 	if (s->waits)
 		s->resend_at += t_base * 3 / 4;
 	else if (to_all)
@@ -202,114 +217,25 @@ static void send_read(struct pbft_client *c, struct slot *s, u64 now)
 		s->resend_at = min(s->resend_at, now + max_t(u64, 2 * c->read_rtt, QUORUM_WAIT));
 }
 
-/* Send the read to the replicas that have not been asked yet. Return false if there are none. */
-static bool send_to_others(struct pbft_client *c, struct slot *s, u64 now)
-{
-	if (s->asked == all_replicas(c))
-		return false;
-	c->read_quorum = 0;
-	pbft_client_transmit_read(c, s, all_replicas(c) & ~s->asked, now);
-	return true;
-}
-
 /*
  * Record which @quorum answered a read first, and how long it took. Only reads that were sent to
  * all replicas update the estimated round-trip time, so that a slow quorum cannot raise it.
  */
 static void record_quorum(struct pbft_client *c, const struct slot *s, u64 quorum, u64 now)
 {
+	/* The time of a repeated read may be due to loss, and would raise its own timeout without end. */
+	const u64 took = min(now - s->first_sent, s->read.repeats ? pbft_read_timeout(c) : U64_MAX);
+
 	if (!s->measures) {
-		if (!s->waits && now - s->first_sent > 2 * c->read_rtt + QUORUM_SLACK)
+		if (!s->waits && took > 2 * c->read_rtt + QUORUM_SLACK)
 			c->read_all_until = now + 10 * QUORUM_WAIT;
 		return;
 	}
 	c->read_quorum = quorum;
-	c->read_rtt = c->read_rtt ? (7 * c->read_rtt + now - s->first_sent) / 8 : now - s->first_sent;
+	c->read_rtt = c->read_rtt || s->read.repeats ? (7 * read_round_trip(c) + took) / 8 : took;
 }
 
 /* ---- accepting a result --------------------------------------------------- */
-
-/*
- * Return the replicas whose result equals that of @v and was valid just after batch at->seq. Equal
- * results alone do not suffice, because they may stem from different points in the log: a value may
- * change and change back between two replies, and another client may see it in between.
- */
-static u64 agreeing(const struct pbft_client *c, const struct slot *s,
-		    const struct vote *v, const struct vote *at)
-{
-	u64 who = 0;
-
-	for (u32 i = 0; i < c->n; i++) {
-		const struct vote *w = &s->votes[i];
-
-		if (w->given && w->status == v->status && pbft_digest_eq(&w->digest, &v->digest) &&
-		    w->since <= at->seq && at->seq <= w->seq)
-			who |= BIT_ULL(i);
-	}
-	return who;
-}
-
-/*
- * Return the largest weight of replicas that agree on a result, and set *@which to one of their
- * replies. *@silent is the weight of those yet to answer, and *@refused the number that refused.
- */
-static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
-			  const struct vote **which, u32 *silent, u32 *refused)
-{
-	u32 i, count, best = 0;
-
-	*silent = 0;
-	*refused = 0;
-	*which = NULL;
-	for (i = 0; i < c->n; i++) {
-		const struct vote *v = &s->votes[i];
-
-		*silent += v->given || !(s->asked & BIT_ULL(i)) ? 0 : c->voters.weight[i];
-		*refused += v->given && v->status == PBFT_ST_ORDER;
-		if (!v->given || v->status == PBFT_ST_ORDER)
-			continue;
-		/*
-		 * Each reply is valid for a range of batches, and we look for the batch at which
-		 * the most replies agree. It suffices to try the last batch of each reply, because
-		 * an intersection of ranges ends where one of them ends.
-		 */
-		count = pbft_weight(&c->voters, agreeing(c, s, v, v));
-		if (count > best) {
-			best = count;
-			*which = v;
-		}
-	}
-	return best;
-}
-
-/*
- * Give up on an unordered read, and resubmit it as an ordered request.
- *
- * If a quorum agrees on the result's digest, then only the replica chosen to send the full result
- * has failed, so do not choose that replica for a while. Otherwise send all reads as ordered
- * requests for a while, unless this read is a long poll (s->waits), whose replies the replicas may
- * delay on purpose.
- */
-static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
-{
-	u32 silent, refused;
-	const struct vote *v;
-
-	s->state = SLOT_ORDER;
-	pbft_client_expire_votes(c, s, now);
-	if (best_agreement(c, s, &v, &silent, &refused) >= c->voters.quorum) {
-		c->peers[s->replier].avoid_until = now + AVOID_NS;
-	} else if (!s->waits) {
-		/*
-		 * A silent replica may be the primary, or may have lost our address in a restart.
-		 * The ordered request would then wait for a second timeout.
-		 */
-		c->overdue = true;
-		if (now >= c->order_until)
-			pbft_client_hello(c, all_replicas(c));
-		c->order_until = now + TIMED_OUT_NS;
-	}
-}
 
 /*
  * Handle a reply to a long poll, a read that replicas may leave unanswered for up to half of the
@@ -330,48 +256,49 @@ static void waiting_read_voted(struct pbft_client *c, struct slot *s, bool agree
 	if (pbft_has_honest(&c->voters, given))
 		c->batch = pbft_honest_bound(&c->voters, given, seq);
 	if (pbft_has_honest(&c->voters, answered))
-		s->resend_at = min(s->resend_at, now + spread + pbft_client_timeout(c));
+		s->resend_at = min(s->resend_at, now + spread + pbft_read_timeout(c));
+}
+
+/* Once replies differ, do not wait for a replica that has lately left such a read unanswered. */
+static u64 awaited(const struct pbft_client *c, const struct slot *s, const struct read_tally *t,
+		   u64 now)
+{
+	u64 who = t->missing;
+
+	for (u32 i = 0; t->differing && !is_bulk(c, s) && i < c->n; i++)
+		who &= ~((u64)(now < c->peers[i].absent_until) << i);
+	return who;
 }
 
 void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 {
-	u32 silent, refused, best;
-	const struct vote *v;
-	struct body *body;
+	const struct read_tally t = pbft_read_tally(c, s);
+	const struct body *body = t.agreed ? pbft_client_find_body(s, &t.best->digest) : NULL;
 
-	best = best_agreement(c, s, &v, &silent, &refused);
 	if (s->waits)
-		waiting_read_voted(c, s, best >= c->voters.quorum, now);
-	if (best >= c->voters.quorum) {
-		body = pbft_client_find_body(s, &v->digest);
-		/*
-		 * A quorum agrees on a digest, but the replica chosen to send the full result has
-		 * answered differently. It will not answer again, so resubmit the read as an
-		 * ordered request.
-		 */
-		if (!body && s->votes[s->replier].given)
-			fall_back_to_order(c, s, now);
-		if (!body) {
-			pbft_client_await_body(c, s, now);
-			s->resend_at = min(s->resend_at,
-					   now + max_t(u64, 2 * (now - s->first_sent), BODY_WAIT));
-			return;
-		}
-		if (body->sender == s->replier)
-			c->peers[s->replier].avoid_until = 0;
-		record_quorum(c, s, agreeing(c, s, v, v), now);
-		finish(c, s, 0, v->status, body);
+		waiting_read_voted(c, s, t.agreed, now);
+	if (t.agreed && !s->read.agreed_at) {
+		if (s->read.repeats == s->read.unanswered)
+			record_quorum(c, s, t.agreeing, now);
+		s->read.agreed_at = now;
+	}
+	if (body) {
+		pbft_read_delivered(c, s, body, now);
+		finish(c, s, 0, t.best->status, body);
 		return;
 	}
-	if (best + silent >= c->voters.quorum || send_to_others(c, s, now))
+	if (!pbft_read_await_body(c, s, &t, now))
+		s->state = SLOT_ORDER;
+	if (t.agreed || pbft_is_quorum(&c->voters, t.agreeing | awaited(c, s, &t, now)) ||
+	    pbft_read_ask_others(c, s, now) || pbft_read_disputed(c, s, &t, now))
 		return;
-	if (refused && s->kind == SLOT_PACKED) {
+	if (t.refusing && s->kind == SLOT_PACKED) {
 		release(c, s);
 		pbft_pack_read_refused(c, s->parts);
 		return;
 	}
 	s->state = SLOT_ORDER;
-	if (refused && !s->waits)
+	if (t.refusing && !s->waits && !is_bulk(c, s))
 		c->order_until = now + REFUSED_NS;
 }
 
@@ -381,12 +308,12 @@ void pbft_client_read_pump(struct pbft_client *c, u64 now)
 {
 	u32 i;
 
-	for (i = 0; i < PBFT_CLIENT_READS; i++)
+	for (i = 0; i < c->reads_used; i++)
 		if (c->reads[i].state == SLOT_ORDER)
 			order(c, &c->reads[i]);
 	if (c->parts)
 		pbft_pack_read_pump(c, now);
-	for (i = 0; i < PBFT_CLIENT_READS; i++) {
+	for (i = 0; i < c->reads_used; i++) {
 		struct slot *s = &c->reads[i];
 
 		if (s->state == SLOT_QUEUED)
@@ -398,11 +325,11 @@ void pbft_client_read_expire(struct pbft_client *c, u64 now)
 {
 	u32 i;
 
-	for (i = 0; i < PBFT_CLIENT_READS; i++) {
+	for (i = 0; i < c->reads_used; i++) {
 		struct slot *s = &c->reads[i];
 
-		if (s->state == SLOT_SENT && now >= s->resend_at && !send_to_others(c, s, now))
-			fall_back_to_order(c, s, now);
+		if (s->state == SLOT_SENT && now >= slot_resend_due(s) && !pbft_read_overdue(c, s, now))
+			s->state = SLOT_ORDER;
 		if (s->state != SLOT_FREE && has_expired(&s->callback, now))
 			finish(c, s, -ETIMEDOUT, 0, NULL);
 	}
@@ -413,7 +340,7 @@ u64 pbft_client_read_deadline(const struct pbft_client *c)
 	u64 at = U64_MAX;
 	u32 i;
 
-	for (i = 0; i < PBFT_CLIENT_READS; i++) {
+	for (i = 0; i < c->reads_used; i++) {
 		const struct slot *s = &c->reads[i];
 
 		if (s->state == SLOT_FREE)
@@ -423,7 +350,7 @@ u64 pbft_client_read_deadline(const struct pbft_client *c)
 				  (s->kind == SLOT_PACKED || s->unordered || has_free_index(c)))))
 			return 0;
 		if (s->state == SLOT_SENT)
-			at = min(at, s->resend_at);
+			at = min(at, slot_resend_due(s));
 		if (s->callback.owed && s->callback.expires)
 			at = min(at, s->callback.expires);
 	}
@@ -434,7 +361,7 @@ void pbft_client_read_end(struct pbft_client *c, int err)
 {
 	u32 i;
 
-	for (i = 0; i < PBFT_CLIENT_READS; i++)
+	for (i = 0; i < c->reads_used; i++)
 		if (c->reads[i].state != SLOT_FREE)
 			finish(c, &c->reads[i], err, 0, NULL);
 }

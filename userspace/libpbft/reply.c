@@ -489,25 +489,15 @@ static bool handle_reply(struct pbft_client *c, const struct pbft_reply *m,
 	return true;
 }
 
-static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
-			      const struct pbft_head *head, u64 now)
+/* Take an authentic reply to the read in @s. */
+static bool take_read_reply(struct pbft_client *c, struct slot *s, const struct pbft_reply *m,
+			    const struct pbft_head *head, u64 now)
 {
-	struct slot *s = NULL;
-	struct vote *v;
-	u32 i;
+	struct vote *v = &s->votes[head->sender];
 
-	c->stats.replies++;
-	if (le32_to_cpu(m->client) != c->sender)
-		return pbft_subclient_owner(le32_to_cpu(m->client)) == c->id;
-	for (i = 0; i < PBFT_CLIENT_READS; i++)
-		if (c->reads[i].state == SLOT_SENT && c->reads[i].t == le64_to_cpu(m->t))
-			s = &c->reads[i];
-	if (!s || le64_to_cpu(m->session) != c->session)
-		return true;
-	if (!authentic(c, m, head, now) || !reply_ok(s, m))
+	if (!reply_ok(s, m))
 		return false;
 	update_view(c, head->sender, head->view, now);
-	v = &s->votes[head->sender];
 	pbft_client_expire_votes(c, s, now);
 	v->given = true;
 	v->received_at = now;
@@ -519,6 +509,61 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
 		keep_body(c, s, m, head->sender);
 	pbft_client_read_voted(c, s, now);
 	return true;
+}
+
+static bool answers_read(const struct pbft_client *c, const struct slot *s, const struct pbft_reply *m)
+{
+	return s->state == SLOT_SENT && s->t == le64_to_cpu(m->t) &&
+	       le64_to_cpu(m->session) == c->session && le32_to_cpu(m->client) == c->sender;
+}
+
+static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
+			      const struct pbft_head *head, u64 now)
+{
+	c->stats.replies++;
+	if (le32_to_cpu(m->client) != c->sender)
+		return pbft_subclient_owner(le32_to_cpu(m->client)) == c->id;
+	for (struct slot *s = c->reads; s < c->reads + c->reads_used; s++)
+		if (answers_read(c, s, m))
+			return authentic(c, m, head, now) && take_read_reply(c, s, m, head, now);
+	return true;
+}
+
+/*
+ * Add an authentic fragment of a READ-REPLY to the slot of its read. The whole may mix several replies,
+ * so its own MAC proves nothing. The fragments' MACs suffice, because none is older than the read.
+ */
+static bool handle_read_fragment(struct pbft_client *c, const struct pbft_fragment *m, u32 sender,
+				 u64 now)
+{
+	struct slot *s = c->reads;
+	struct pbft_head head;
+	enum pbft_drop drop;
+	struct pbft_buf *buf;
+	bool good;
+
+	while (s < c->reads + c->reads_used &&
+	       (s->state != SLOT_SENT || s->replier != sender ||
+		pbft_frag_read_tag(c->sender, s->t) != (u16)le64_to_cpu(m->id)))
+		s++;
+	if (s == c->reads + c->reads_used)
+		return true;
+	s->reasm = s->reasm ?: calloc(1, sizeof(*s->reasm));
+	if (!s->reasm)
+		return false;
+	pbft_read_fragment_arrived(c, s, DIV_ROUND_UP(le32_to_cpu(m->total), le32_to_cpu(m->size)), now);
+	buf = pbft_reasm_add(s->reasm, m, REPLY_MAX, &drop);
+	if (!buf)
+		return drop == PBFT_OK;
+	c->stats.replies++;
+	good = pbft_wire_check(&c->wire, buf->data, buf->len, &head) == PBFT_OK &&
+	       head.sender == sender && head.type == PBFT_READ_REPLY &&
+	       answers_read(c, s, (const void *)buf->data);
+	if (good && c->audit)
+		pbft_audit_reply(c, (const void *)buf->data, &head);
+	good = good && take_read_reply(c, s, (const void *)buf->data, &head, now);
+	pbft_buf_put(buf);
+	return good;
 }
 
 /*
@@ -571,6 +616,8 @@ static bool handle_fragment(struct pbft_client *c, const struct pbft_fragment *m
 	if (!authentic(c, m, head, now))
 		return false;
 	pbft_transport_owner(c, head->sender, le64_to_cpu(m->id));
+	if (le64_to_cpu(m->id) >> 32 == PBFT_FRAG_READ)
+		return handle_read_fragment(c, m, head->sender, now);
 	p = &c->peers[head->sender];
 	p->reasm = p->reasm ?: calloc(REASM_TABLES, sizeof(*p->reasm));
 	if (!p->reasm)

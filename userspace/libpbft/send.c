@@ -251,20 +251,20 @@ void pbft_client_copy(struct pbft_client *c, struct slot *s, u64 now)
 	s->copy_at = 0;
 }
 
-/* Replicas never forward a READ, so each copy carries one MAC instead of an authenticator. */
-void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to, u64 now)
+void pbft_client_set_replier(struct pbft_client *c, struct slot *s, u64 among, u64 now)
 {
-	struct pbft_request *m = (void *)s->msg.data;
+	pbft_client_flush_slot(c, s);
+	s->to_all = false;
+	s->replier = choose_replier(c, s, among, now);
+	request_of(s)->replier = s->replier;
+}
 
-	if (!s->asked) {
-		s->to_all = false;
-		s->replier = choose_replier(c, s, to, now);
-		m->replier = s->replier;
-	}
+/* Replicas never forward a READ, so each copy carries one MAC instead of an authenticator. */
+void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to)
+{
 	s->asked |= to;
-	tx_add_set(c, to, m, s->msg.len, true);
+	tx_add_set(c, to, s->msg.data, s->msg.len, true);
 	s->batch = c->transport->batch;
-	s->resend_at = now + pbft_client_timeout(c);
 }
 
 /* ---- HELLO ---------------------------------------------------------- */

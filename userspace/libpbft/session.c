@@ -81,7 +81,7 @@ void pbft_client_restart(struct pbft_client *c, u64 now)
 	pbft_transport_flush(c->transport);
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
 		reset_slot(c, &c->slots[i]);
-	for (i = 0; i < PBFT_CLIENT_READS; i++)
+	for (i = 0; i < c->reads_used; i++)
 		reset_slot(c, &c->reads[i]);
 	c->first_unsent = c->oldest;
 	c->flight = 0;

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-#include "core/base/wire.h"
+#include "core/base/frag.h"
 #include "lib/util/buf.h"
 #include "libpbft/client.h"
 
@@ -66,6 +66,19 @@ struct callback {
 	void *arg;
 };
 
+/* How far a read has come, and how often it was repeated (read_repeat.c). */
+struct read_progress {
+	u8 repeats;
+	u8 unanswered;		/* those of them that were due to missing replies */
+	u8 asked_replier;	/* those that asked the current replier for its result again */
+	bool disputed;		/* it has been repeated because the replies differed */
+	u8 beside;		/* how many other bulk reads were outstanding at its submission */
+	u64 agreed_at;		/* when a quorum first agreed under the current replier, or 0 */
+	/* When the first fragment arrived since the replier was last asked, or 0, and how many lack. */
+	u64 fragments_since;
+	u32 fragments_missing;
+};
+
 struct slot {
 	u64 t;
 	u8 state;		/* enum slot_state */
@@ -116,7 +129,8 @@ struct slot {
 	u64 copy_at;		/* when the backups get the request too; 0: they have it */
 	/*
 	 * A second retransmission time besides @resend_at, or 0. It is set when some replies or
-	 * fragments have arrived, because the rest are then probably in transit or lost.
+	 * fragments have arrived, because the rest are then probably in transit or lost. A read
+	 * waits until @resend_at for a quorum, and until this time for the full result.
 	 */
 	u64 resend_early_at;
 	/*
@@ -130,6 +144,8 @@ struct slot {
 	u64 parts;		/* for SLOT_PACKED, the bitmap of its operations (pack.h) */
 	struct callback callback;
 	struct body body[BODIES];
+	struct read_progress read;
+	struct pbft_reasm *reasm;	/* a read's fragments from its replier; NULL until needed */
 	struct vote *votes;	/* each replica's reply, indexed by replica id */
 };
 

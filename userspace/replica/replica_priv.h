@@ -58,6 +58,7 @@ struct rep_peer {
 struct rep_tx {
 	struct pbft_udp_tx udp;
 	u32 arena_used;
+	u32 bursts;		/* counts the messages that were sent in fragments */
 	struct pbft_buf *held[TX_BATCH];	/* buffers that queued datagrams point into */
 	u8 *arena;
 	u8 *whole;		/* buffer for a message that is being fragmented */

@@ -119,7 +119,7 @@ static void fragments_to(struct pbft_replica *r, struct rep_peer *p, u32 len,
 			 u64 frag_id, const struct pbft_message_hash *hash)
 {
 	const struct pbft_mac_key *key = rep_tx_key(r, p);
-	u32 count = pbft_frag_count(r->msg_max, len), i, n;
+	u32 count = pbft_frag_count(r->msg_max, len), burst = r->tx.bursts++, i, n;
 	u8 *frag;
 
 	if (!key)
@@ -127,7 +127,7 @@ static void fragments_to(struct pbft_replica *r, struct rep_peer *p, u32 len,
 	for (i = 0; i < count; i++) {
 		frag = reserve(r, r->msg_max + PBFT_CRYPT_OVERHEAD);
 		n = pbft_frag_build(frag, r->msg_max, &r->wire, r->self, r->tx.whole,
-				    len, frag_id, i);
+				    len, frag_id, pbft_frag_order(burst, count, i));
 		((struct pbft_hdr *)frag)->key_id = r->key_id;
 		if (r->encrypt) {
 			queue_encrypted(r, p, frag, n, hash);

@@ -16,15 +16,20 @@ u32 pbft_frag_count(u32 mtu, u32 len)
 u64 pbft_frag_id(const void *msg, u32 len)
 {
 	const u8 *end = (const u8 *)msg + len;
+	const struct pbft_reply *m = msg;
 	u64 id = 0;
 	__le64 word;
 	u32 i;
 
+	if (len >= sizeof(*m) && m->hdr.type == PBFT_READ_REPLY)
+		return (u64)PBFT_FRAG_READ << 32 | (u32)m->result_digest.b[0] << 24 |
+		       m->result_digest.b[1] << 16 |
+		       pbft_frag_read_tag(le32_to_cpu(m->client), le64_to_cpu(m->t));
 	for (i = 1; i <= min(len, PBFT_FRAG_ID_FROM) / sizeof(word); i++) {
 		memcpy(&word, end - i * sizeof(word), sizeof(word));
 		id ^= le64_to_cpu(word);
 	}
-	return id;
+	return id >> 32 == PBFT_FRAG_READ ? ~id : id;
 }
 
 u32 pbft_frag_build(void *out, u32 mtu, const struct pbft_wire_id *id,

@@ -32,7 +32,7 @@ static struct pbft_pending_read *pending_read_find(struct pbft_client *cl, u64 s
 {
 	u32 i;
 
-	for (i = 0; cl->readings && i < PBFT_READINGS; i++) {
+	for (i = 0; i < cl->readings_used; i++) {
 		struct pbft_pending_read *r = &cl->readings[i];
 
 		if (r->since && r->session == session && r->t == t && r->owed == owed)
@@ -60,6 +60,7 @@ static struct pbft_pending_read *pending_read_add(struct pbft_core *c, struct pb
 			r = &cl->readings[i];
 	if (!r)
 		return NULL;
+	cl->readings_used = max(cl->readings_used, i);
 	pbft_read_unhold(c, r);
 	r->since = c->now;
 	r->session = session;

@@ -32,7 +32,7 @@ enum loss { LOSE_REPLIES, LOSE_READS, LOSE_NEWEST, LOSE_UNRELAYED, LOSE_ALL, LOS
 
 static void drop_held_reads(struct pbft_core *c, struct pbft_client *cl)
 {
-	for (u32 i = 0; cl->readings && i < PBFT_READINGS; i++) {
+	for (u32 i = 0; i < cl->readings_used; i++) {
 		if (!cl->readings[i].held)
 			continue;
 		pbft_read_unhold(c, &cl->readings[i]);

@@ -225,10 +225,11 @@ void pbft_client_release(struct pbft_core *c, struct pbft_client *cl)
 	cl->pending = c->no_pending;
 	pbft_replies_free(c, cl);
 	endorsements_clear(c, cl);
-	for (u32 i = 0; cl->readings && i < PBFT_READINGS; i++)
+	for (u32 i = 0; i < cl->readings_used; i++)
 		pbft_read_unhold(c, &cl->readings[i]);
 	table_free(c, cl, cl->readings, PBFT_READINGS * sizeof(*cl->readings));
 	cl->readings = NULL;
+	cl->readings_used = 0;
 }
 
 static void destroy(struct pbft_core *c, struct pbft_client *cl)

@@ -59,7 +59,7 @@ struct pbft_pending_read {
 	struct list_head node;	/* entry in core->held_reads, the list of delayed READs */
 };
 
-#define PBFT_READINGS	16	/* max. outstanding reads for each client */
+#define PBFT_READINGS	64	/* max. outstanding reads for each client */
 
 /* The memory of one replica's endorsements of one client. */
 #define PBFT_ENDORSEMENTS_BYTES	pbft_footprint(PBFT_CLIENT_WINDOW * sizeof(struct pbft_endorsement))
@@ -157,6 +157,7 @@ struct pbft_client {
 	struct pbft_endorsement **endorsements;
 	/* The client's outstanding reads; allocated on first use. */
 	struct pbft_pending_read *readings;
+	u32 readings_used;	/* no later entry has ever been used */
 };
 
 static inline bool pbft_key_suspected(const struct pbft_client *cl, u64 now)

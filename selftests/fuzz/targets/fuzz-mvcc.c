@@ -10,6 +10,7 @@
 #include "pbftd/votes/ticker.h"
 #include "pbftd/votes/vote.h"
 #include "services/mvcc/mvcc.h"
+#include "store/format.h"
 
 #define OPS	12
 
@@ -55,6 +56,8 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	fuzz_check(!pbft_apply_open(&st, &opts, err, sizeof(err)), "%s", err);
 	st->apply->execute_vote = pbft_vote_execute;
 	fill();
+	fuzz_check(!pbft_store_enable_version(st, PBFT_CLUSTER_VERSION_MAX), "%s", st->err);
+	apply(DB_CLIENT + 2, 1, "", 1);
 	fuzz_check(!pbft_store_root(st, &root), "%s", st->err);
 	return 0;
 }
@@ -75,7 +78,7 @@ static struct pbft_store_req take_request(struct fuzz_in *in, u64 *ticks, u64 *o
 			pbft_limit_id(st->opts.epoch, 0), 2, ++*ticks,
 			memcpy(malloc(sizeof(tick)), &tick, sizeof(tick)), sizeof(tick),
 		};
-	op[1] = kind % 32;
+	op[1] = kind % 64;
 	len = kind >= 224 ? fuzz_bytes(in, op, fuzz_u8(in)) : 2 + fuzz_bytes(in, op + 2, fuzz_u8(in));
 	return (struct pbft_store_req){ DB_CLIENT + 1, 1, ++*ops, memcpy(malloc(len), op, len), len };
 }
@@ -107,7 +110,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	for (u32 i = 0; i < count; i++)
 		reqs[i] = take_request(&in, &ticks, &ops);
 	answered = try_read(&reqs[0], &read);
-	is_poll = reqs[0].op_len > 1 && ((const u8 *)reqs[0].op)[1] == MVCC_OP_EVENTS;
+	is_poll = reqs[0].op_len > 1 && (((const u8 *)reqs[0].op)[1] & ~MVCC_SPARSE) == MVCC_OP_EVENTS;
 	fuzz_check(!pbft_apply_tentative(st, &head, reqs, count, &res), "%s", st->err);
 	fuzz_check(!answered || is_poll || (read.len == res.r[0].len &&
 					    !memcmp(read.data, res.bytes.data, read.len)),

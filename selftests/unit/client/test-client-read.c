@@ -121,52 +121,63 @@ static void test_on(void)
 	finish();
 }
 
+/* Return how many reads the client has repeated, and read 24 times. Each must succeed unordered. */
+static u64 repeats_in_reads(void)
+{
+	for (u32 i = 0; i < 24; i++)
+		if (do_read() != 'a' || fk.executed)
+			return U64_MAX;
+	return client->stats.retransmits;
+}
+
 /*
  * The one replica that should send the full result is silent, and the others send matching digests.
- * The client must resubmit the read for ordering, and ask another replica for full results from
- * then on.
+ * The client must ask another replica for it, and for full results from then on.
  */
 static void test_replier(void)
 {
-	u32 i, good = 0;
-
 	start(true);
 	/* The wait for the replier does not grow with these timeouts. */
 	fk.cluster.cfg.t_base = 1000 * WAIT_MAX;
 	fk.cluster.cfg.t_max = fk.cluster.cfg.t_base;
 	fk.long_reads = true;
 	fk.r[2].way = FAKE_SILENT;
-	for (i = 0; i < FAKE_N && !fk.executed; i++)
-		do_read();
-	ok(fk.executed == 1,
-	   "a read is ordered after a timeout if the designated replier is silent");
-	for (i = 0; i < 20; i++)
-		good += do_read() == 'a';
-	ok(good == 20 && fk.executed == 1,
-	   "later reads avoid the silent replier and are not ordered");
+	ok(repeats_in_reads() == 1, "a silent replier is replaced, and later reads avoid it");
 	finish();
 }
 
 /*
  * The one replica that sends the full result disagrees with the others, so no usable result will
- * come. The client must resubmit the read for ordering at once. The test sets huge timeouts, so
- * that a timeout cannot be the trigger.
+ * come. The client must ask another one at once.
  */
 static void test_replier_differs(char found, const char *what)
 {
-	u32 i, good = 0;
-
 	start(true);
 	fk.cluster.cfg.t_base = 1000 * WAIT_MAX;
 	fk.cluster.cfg.t_max = fk.cluster.cfg.t_base;
 	fk.long_reads = true;
 	set_reply(2, found, 11, 0);
-	for (i = 0; i < FAKE_N && !fk.executed && do_read() != '?'; i++)
-		;
-	if (ok(fk.executed == 1, "a read is ordered at once if the designated replier %s", what))
-		for (i = 0; i < 20; i++)
-			good += do_read() == 'a';
-	ok(good == 20 && fk.executed == 1, "reads after a replier's mismatch are not ordered");
+	ok(repeats_in_reads() == 1, "a replier that %s is replaced, and later reads avoid it", what);
+	finish();
+}
+
+static void test_loss(void)
+{
+	start(true);
+	do_read();
+	fk.r[0].lose_datagrams = 1;
+	fk.r[1].lose_datagrams = 1;
+	ok(do_read() == 'a' && !fk.executed && client->order_until < now_ns(),
+	   "a read that two replicas have not received is repeated, and not ordered");
+	set_reply(3, 'b', 10, 3);
+	fk.r[0].lose_datagrams = 1;
+	ok(do_read() == 'a' && !fk.executed, "the same holds for one loss beside a wrong reply");
+	fk.r[0].way = FAKE_SILENT;
+	ok(do_read() == 'o', "a read is ordered if the replies differ, and the deciding one stays away");
+	fk.cluster.cfg.t_base = 1000 * WAIT_MAX;
+	ok(do_read() == 'o', "the next such read does not wait for that replica");
+	set_reply(3, 'a', 10, 3);
+	ok(do_read() == 'a', "reads on which a quorum agrees are still not ordered");
 	finish();
 }
 
@@ -415,6 +426,7 @@ int main(void)
 	test_replier();
 	test_replier_differs('b', "has another result");
 	test_replier_differs(0, "cannot answer");
+	test_loss();
 	test_disagree();
 	test_back_again();
 	test_packed();

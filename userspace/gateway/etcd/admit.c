@@ -76,7 +76,7 @@ int admit_response(struct call *call, size_t bytes, bool complete)
 	if (!call->size && !complete)
 		set_unadmitted(call, bytes);
 	if (g->unadmitted > UNADMITTED_MAX && call->unadmitted > ONE_REPLY)
-		return ERR_TOO_MANY_REQUESTS;
+		return call_overload(call, "the responses that wait have reached their limit of 256 MiB");
 	call->held = true;
 	return -EAGAIN;
 }

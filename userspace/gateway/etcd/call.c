@@ -21,7 +21,8 @@ struct call *call_new(struct conn *c)
 	struct call *call = c->g->n_calls < CALLS_MAX ? calloc(1, sizeof(*call)) : NULL;
 
 	if (!call) {
-		peer_log(&c->peer, "a call is refused: there is no memory beside %u others", c->g->n_calls);
+		peer_log(&c->peer, "a call is refused: there is no memory beside %u others, and the limit is %u",
+			 c->g->n_calls, CALLS_MAX);
 		return NULL;
 	}
 	c->g->n_calls++;
@@ -206,7 +207,7 @@ static void request_large(struct call *call)
 	if (call->large)
 		return;
 	if (c->g->buffers.bytes > BUFFERED_MAX) {
-		call_fail(call, ERR_TOO_MANY_REQUESTS);
+		call_fail(call, call_overload(call, "the buffers have reached their limit of 512 MiB"));
 	} else if (c->large < CONN_LARGE_MAX) {
 		list_del_init(&call->waiting);
 		call->large = true;
@@ -332,22 +333,27 @@ static bool stream_is_busy(const struct call *call)
 	const u32 most = call->conn->executing < CONN_REQUESTS_MAX ? call->method->stream : 1;
 
 	return call->method->stream && (call->executing >= most || call->conn->g->stopping_since ||
-					watch_is_busy(call) || call_unread(call) >= STREAM_UNREAD_MAX);
+					call_unread(call) >= STREAM_UNREAD_MAX);
+}
+
+/* Decode the next message of the input, and return whether there is a request. */
+static bool next_request(struct call *call)
+{
+	const size_t len = call->grpc ? frame_grpc(call) : frame_json(call);
+
+	if (!len && !call->finished)
+		await_input(call);
+	if (!len)
+		return false;
+	list_del_init(&call->waiting);
+	decode(call, len);
+	return call->request;
 }
 
 static void process_messages(struct call *call)
 {
-	while (accepts_input(call) && !call->request && !stream_is_busy(call)) {
-		const size_t len = call->grpc ? frame_grpc(call) : frame_json(call);
-
-		if (!len) {
-			if (!call->finished)
-				await_input(call);
-			return;
-		}
-		list_del_init(&call->waiting);
-		decode(call, len);
-		if (!call->request)
+	while (accepts_input(call) && !stream_is_busy(call)) {
+		if ((!call->request && !next_request(call)) || watch_must_wait(call))
 			return;
 		if (call->method->stream ||
 		    (list_empty(&call->conn->waiting) && call->conn->requests < CONN_REQUESTS_MAX))

@@ -335,6 +335,10 @@ void call_refuse(struct call *call, enum grpc_code code, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
 /* End the call with etcd's code and text for an error of <pbft/mvcc.h> or an enum gateway_error. */
 void call_fail(struct call *call, int err);
+/* Return the text for an error of <pbft/mvcc.h>, with the gateway's own limits. */
+const char *call_explain(const struct call *call, int err);
+/* Log that the call is to be refused for this @limit, and return ERR_TOO_MANY_REQUESTS. */
+int call_overload(struct call *call, const char *limit);
 const char *http_status_text(int status);
 
 /* ---- methods.c and the handlers -------------------------------------------------- */
@@ -357,8 +361,8 @@ void lease_lifetime(struct call *call, const void *request);
 void lease_list(struct call *call, const void *request);
 
 void watch_handle(struct call *call, const void *request);
-/* Return true while the stream's next message has to wait for the creation of a watch. */
-bool watch_is_busy(const struct call *call);
+/* Return true while the stream's decoded request has to wait for the creation of watches. */
+bool watch_must_wait(const struct call *call);
 /* Pause or resume the stream's watches, according to how much its client has left to read. */
 void watch_regulate(struct call *call);
 void watch_close(struct call *call);

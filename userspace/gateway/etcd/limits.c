@@ -84,7 +84,7 @@ static bool is_stalled(const struct call *call, enum pressure level, u64 now)
 	if (call_unread(call))
 		return call->out.moved_at + STALL_TIME < now && !call->conn->blocked_since &&
 		       (level == PAUSED || !call_is_stream(call));
-	return call->in.len && !call->executing && !watch_is_busy(call) &&
+	return call->in.len && !call->executing && !call->request &&
 	       list_empty(&call->waiting) && call->input_at + STALL_TIME < now;
 }
 

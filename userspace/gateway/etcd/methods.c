@@ -2,7 +2,7 @@
 /* The methods that the gateway serves, by their gRPC and JSON paths. */
 #include "gateway.h"
 
-#define RENEWALS	64	/* limit on outstanding lease renewals per LeaseKeepAlive stream */
+#define RENEWALS	1024	/* limit on outstanding lease renewals per LeaseKeepAlive stream */
 
 const struct method methods[METHODS_MAX] = {
 	{ "KV", "Range", "kv/range", NULL, &pb__range__descriptor, kv_range, 0 },

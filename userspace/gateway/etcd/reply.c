@@ -155,16 +155,47 @@ void call_refuse(struct call *call, enum grpc_code code, const char *fmt, ...)
 	call_finish(call, code, "%s", text);
 }
 
+int call_overload(struct call *call, const char *limit)
+{
+	peer_log(&call->conn->peer, "a call is refused: too many requests are under way: %s", limit);
+	return ERR_TOO_MANY_REQUESTS;
+}
+
+const char *call_explain(const struct call *call, int err)
+{
+	if (err == -EFBIG)
+		return "the response, or the events of one revision, would exceed the gateway's limit of 256 MiB; a range with a limit ends early instead";
+	if (err == PBFT_MVCC_TOO_LARGE)
+		return "the request exceeds the limit of 1.5 MiB (1572864 bytes)";
+	return pbft_mvcc_explain(call->conn->g->mvcc, err);
+}
+
+/* Clients compare etcd's texts, so only the log can name a limit, or a role and its permission. */
+static void log_refusal(struct call *call, int err)
+{
+	switch (err) {
+	case PBFT_MVCC_TOO_MANY_OPS:
+		peer_log(&call->conn->peer, "a call of %s is refused: --max-txn-ops is %u, or else %s",
+			 call->method->name, call->conn->g->max_txn_ops, call_explain(call, err));
+		break;
+	case -EFBIG:
+	case PBFT_MVCC_LONG_KEY:
+	case PBFT_MVCC_TOO_LARGE:
+	case PBFT_MVCC_TOO_MANY_KEYS:
+	case PBFT_MVCC_NO_SPACE:
+	case PBFT_MVCC_LEASE_TTL:
+	case PBFT_MVCC_LEASE_FULL:
+	case PBFT_MVCC_DENIED:
+		peer_log(&call->conn->peer, "a call of %s is refused: %s", call->method->name,
+			 call_explain(call, err));
+	}
+}
+
 void call_fail(struct call *call, int err)
 {
 	if (err < 0 && call->conn->g->revoked)
 		err = -EKEYREVOKED;
-	if (err == ERR_TOO_MANY_REQUESTS)
-		peer_log(&call->conn->peer, "a call is refused: too many requests are under way");
-	/* Clients compare etcd's text, so only the log can name the role and the permission. */
-	if (err == PBFT_MVCC_DENIED)
-		peer_log(&call->conn->peer, "a call of %s is refused: %s", call->method->name,
-			 pbft_mvcc_explain(call->conn->g->mvcc, err));
+	log_refusal(call, err);
 	if (err == -ETIMEDOUT && call->deadline && now_ns() >= call->deadline) {
 		call_finish(call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
 		return;
@@ -179,7 +210,7 @@ void call_fail(struct call *call, int err)
 		    err > 0 ? GRPC_INVALID_ARGUMENT :
 		    err == -EFBIG || err == -ENOMEM ? GRPC_RESOURCE_EXHAUSTED :
 		    err == -EKEYREVOKED ? GRPC_PERMISSION_DENIED : GRPC_UNKNOWN,
-		    "pbft-etcd: %s", pbft_mvcc_strerror(err));
+		    "pbft-etcd: %s", call_explain(call, err));
 }
 
 /* ---- replies --------------------------------------------------------------------- */
@@ -312,7 +343,7 @@ void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 	if (call->deadline && call->deadline <= now)
 		err = -ETIMEDOUT;
 	else if (c->executing >= STREAMS_MAX)
-		err = ERR_TOO_MANY_REQUESTS;
+		err = call_overload(call, "the limit is 32768 for a connection");
 	else
 		err = !s ? -ENOMEM :
 		      pbft_mvcc_submit_paced(c->g->mvcc, rq, timeout, may_grow, answered, s);

@@ -7,6 +7,9 @@
  * that reconnects resumes after that revision, and Kubernetes relies on it to serve lists from its
  * cache. So a notification names a revision only if the stream's output already holds all events up
  * to that revision, and no later event.
+ *
+ * Clients match replies to requests by their order. The watches of a stream are still opened together,
+ * and each stays paused until all earlier ones have been announced to the client.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -15,6 +18,7 @@
 
 #define CONN_WATCHERS_MAX	16384
 #define WATCHERS_MAX		(4 * CONN_WATCHERS_MAX)
+#define OPENING_MAX		1024	/* watches of a stream that are not announced yet */
 #define NO_WATCH		(-1)	/* watch id of replies that concern the whole stream */
 
 struct watch_stream {
@@ -27,13 +31,15 @@ struct watch_stream {
 	 * or 0.
 	 */
 	s64 progress;
-	bool creating, paused, progress_due;
+	struct list_head opening;	/* the watchers that are not announced yet, in their order */
+	u32 n_opening;
+	bool paused, progress_due;
 	u64 notified_at;
 };
 
 struct watcher {
 	struct watch_stream *stream;
-	struct list_head node;
+	struct list_head node, opening;
 	struct pbft_mvcc_watch *watch;
 	struct event_options options;
 	s64 start;
@@ -42,12 +48,20 @@ struct watcher {
 	 * 0.
 	 */
 	s64 notify;
-	bool created, wants_progress, had_events;
+	/* The revision at which the cluster has created the watch, or 0, and the error that has ended it. */
+	s64 created, resume;
+	int err;
+	bool wants_progress, had_events;
 };
 
 static struct gateway *gateway_of(const struct watch_stream *s)
 {
 	return s->call->conn->g;
+}
+
+static bool is_announced(const struct watcher *w)
+{
+	return list_empty(&w->opening);
 }
 
 static void free_watcher(struct watcher *w)
@@ -58,6 +72,7 @@ static void free_watcher(struct watcher *w)
 	c->g->watchers--;
 	c->g->progress_due |= w->stream->progress_due;
 	pbft_mvcc_watch_close(w->watch);
+	list_del(&w->opening);
 	list_del(&w->node);
 	free(w);
 }
@@ -88,7 +103,7 @@ void watch_regulate(struct call *call)
 		return;
 	s->paused = paused;
 	list_for_each_entry(w, &s->watchers, node)
-		pbft_mvcc_watch_pause(w->watch, paused);
+		pbft_mvcc_watch_pause(w->watch, paused || !is_announced(w));
 }
 
 static void deliver(struct watcher *w, const struct pbft_mvcc_update *u)
@@ -114,11 +129,10 @@ static void refuse(struct watch_stream *s, const char *reason)
 /* Log that @err ends a watch, and return the reason for its client. */
 static const char *cancel_reason(struct watch_stream *s, int err)
 {
-	peer_log(&s->call->conn->peer, "a watch is canceled: %s",
-		 pbft_mvcc_explain(gateway_of(s)->mvcc, err));
+	peer_log(&s->call->conn->peer, "a watch is canceled: %s", call_explain(s->call, err));
 	if (err == PBFT_MVCC_DENIED)
 		return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
-	return pbft_mvcc_strerror(err);
+	return call_explain(s->call, err);
 }
 
 static void fail_creation(struct watch_stream *s, int err)
@@ -129,37 +143,67 @@ static void fail_creation(struct watch_stream *s, int err)
 		call_fail(s->call, err);
 }
 
-static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
+static void end_watcher(struct watcher *w)
 {
 	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
-	struct watcher *w = arg;
+
+	m.watch_id = w->options.id;
+	m.canceled = true;
+	if (w->err == PBFT_MVCC_COMPACTED)
+		m.compact_revision = w->resume;
+	else if (w->err)
+		m.cancel_reason = (char *)cancel_reason(w->stream, w->err);
+	call_send(w->stream->call, &m, gateway_of(w->stream)->revision);
+	free_watcher(w);
+}
+
+static void announce(struct watcher *w)
+{
+	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
+	struct watch_stream *s = w->stream;
+
+	list_del_init(&w->opening);
+	s->n_opening--;
+	if (!w->created) {
+		fail_creation(s, w->err);
+		free_watcher(w);
+		return;
+	}
+	m.watch_id = w->options.id;
+	m.created = true;
+	call_send(s->call, &m, w->created);
+	if (w->err)
+		end_watcher(w);
+	else
+		pbft_mvcc_watch_pause(w->watch, s->paused);
+}
+
+static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
+{
+	struct watcher *w = arg, *next;
 	struct watch_stream *s = w->stream;
 	struct gateway *g = gateway_of(s);
 
 	monitor_result(g, err, err ? 0 : u->revision);
 	g->progress_due |= s->progress_due;
-	m.watch_id = w->options.id;
-	if (!w->created) {
-		w->created = true;
+	w->err = err;
+	w->resume = u->compacted;
+	if (u->created) {
+		w->created = u->revision;
 		w->options.compacted = u->compacted;
-		s->creating = false;
-		m.created = true;
-		if (err)
-			fail_creation(s, err);
-		else
-			call_send(s->call, &m, u->revision);
-	} else if (err) {
-		m.canceled = true;
-		if (err == PBFT_MVCC_COMPACTED)
-			m.compact_revision = u->compacted;
-		else
-			m.cancel_reason = (char *)cancel_reason(s, err);
-		call_send(s->call, &m, g->revision);
-	} else if (u->n_events) {
-		deliver(w, u);
 	}
-	if (err)
-		free_watcher(w);
+	if (is_announced(w)) {
+		if (err)
+			end_watcher(w);
+		else if (u->n_events)
+			deliver(w, u);
+		return;
+	}
+	list_for_each_entry_safe(w, next, &s->opening, opening) {
+		if (!w->created && !w->err)
+			break;
+		announce(w);
+	}
 }
 
 /* ---- progress -------------------------------------------------------------------- */
@@ -249,7 +293,7 @@ void watch_tick(struct gateway *g, u64 now)
 			continue;
 		s->notified_at = now;
 		list_for_each_entry(w, &s->watchers, node) {
-			if (w->wants_progress && w->created && !w->had_events &&
+			if (w->wants_progress && is_announced(w) && !w->had_events &&
 			    w->start - 1 <= g->revision) {
 				w->notify = g->revision;
 				await_progress(s);
@@ -330,25 +374,21 @@ static void create(struct watch_stream *s, const Pb__WatchCreate *m)
 		w->options.no_put |= m->filters[i] == PB__WATCH_CREATE__FILTER__NOPUT;
 		w->options.no_delete |= m->filters[i] == PB__WATCH_CREATE__FILTER__NODELETE;
 	}
-	pbft_mvcc_watch_pause(w->watch, s->paused);
+	pbft_mvcc_watch_pause(w->watch, true);
 	list_add_tail(&w->node, &s->watchers);
+	list_add_tail(&w->opening, &s->opening);
 	s->highest_id = max(s->highest_id, w->options.id);
-	s->creating = true;
+	s->n_opening++;
 	s->call->conn->watchers++;
 	g->watchers++;
 }
 
 static void cancel(struct watch_stream *s, s64 id)
 {
-	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
 	struct watcher *w = find(s, id);
 
-	if (!w)
-		return;
-	free_watcher(w);
-	m.watch_id = id;
-	m.canceled = true;
-	call_send(s->call, &m, gateway_of(s)->revision);
+	if (w)
+		end_watcher(w);
 }
 
 static struct watch_stream *open_stream(struct call *call)
@@ -359,6 +399,7 @@ static struct watch_stream *open_stream(struct call *call)
 		return NULL;
 	*s = (struct watch_stream){ .call = call, .highest_id = -1, .notified_at = now_ns() };
 	INIT_LIST_HEAD(&s->watchers);
+	INIT_LIST_HEAD(&s->opening);
 	list_add_tail(&s->node, &call->conn->g->streams);
 	call->watches = s;
 	return s;
@@ -379,10 +420,15 @@ void watch_handle(struct call *call, const void *request)
 		call_submit(call, &read_status, progress_read);
 }
 
-/* Watches are created one at a time, because clients match replies to create requests by order. */
-bool watch_is_busy(const struct call *call)
+/* Any other reply than that to a valid creation would overtake those that are still to come. */
+bool watch_must_wait(const struct call *call)
 {
-	return call->watches && call->watches->creating;
+	const Pb__Watch *m = (const Pb__Watch *)call->request;
+	struct watch_stream *s = call->watches;
+
+	return s && s->n_opening &&
+	       (s->n_opening == OPENING_MAX || m->kind_case != PB__WATCH__KIND_CREATE_REQUEST ||
+		check_create(s, m->create_request));
 }
 
 void watch_close(struct call *call)

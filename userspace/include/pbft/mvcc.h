@@ -243,7 +243,8 @@ void pbft_mvcc_close(struct pbft_mvcc *mvcc);
 const char *pbft_mvcc_explain(const struct pbft_mvcc *mvcc, int err);
 /*
  * Limit the memory of one response to @bytes. A larger response fails with -EFBIG, and so does a
- * watch that reaches a revision whose events exceed the limit. The default is SIZE_MAX.
+ * watch that reaches a revision whose events exceed the limit. A range with a limit ends early with
+ * @more instead, unless it is sorted by value. The default is SIZE_MAX.
  */
 void pbft_mvcc_set_memory_limit(struct pbft_mvcc *mvcc, size_t bytes);
 

@@ -28,9 +28,11 @@ enum {
 	PBFT_SINCE_RESTORE_JUMP = 4,	/* even a read after a restore has a new revision */
 	PBFT_SINCE_PROPOSED_TIME = 4,	/* an agreed time that is ahead has no effect */
 	PBFT_SINCE_NAMES = 4,		/* the cluster file has Retain and the clients' names */
+
+	PBFT_SINCE_BULK = 5,		/* sparse results; many values, leases or watches at once */
 };
 
 /* The highest version that this release knows. The tests read it from this line. */
-#define PBFT_CLUSTER_VERSION_MAX 4
+#define PBFT_CLUSTER_VERSION_MAX 5
 
 #endif /* PBFT_LIB_OPS_CLUSTER_VERSIONS_H */

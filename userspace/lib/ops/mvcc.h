@@ -29,7 +29,27 @@ enum mvcc_opcode {
 	MVCC_OP_PAGE,		/* read the next page of a range's results */
 	MVCC_OP_VALUE,		/* read a piece of a large value */
 	MVCC_OP_EVENTS,
+	/* The remaining ones begin with cluster version 5. */
+	MVCC_OP_VALUES,		/* read a part of the concatenation of several values */
+	MVCC_OP_WATCH,		/* a watch's STATUS, and the first revision that concerns it */
+	MVCC_OP_MANY,		/* several operations for which mvcc_is_brief() holds */
 };
+
+/*
+ * From cluster version 5 on, this can be added to an opcode. If a page of keys or events does not fit
+ * in the result, it then omits all values above MVCC_INLINE bytes. The client thus learns of many more
+ * versions in one round trip, and can fetch their values in parallel.
+ */
+#define MVCC_SPARSE	0x20
+#define MVCC_INLINE	128
+#define MVCC_VALUES_MAX	80	/* max. positions in one MVCC_OP_VALUES */
+
+/* Has the operation a short result? That of LEASE is cut short if it lists keys. */
+static inline bool mvcc_is_brief(u8 opcode)
+{
+	return (opcode >= PBFT_MVCC_GRANT && opcode <= PBFT_MVCC_LEASE) || opcode == PBFT_MVCC_STATUS ||
+	       opcode == MVCC_OP_WATCH;
+}
 
 /* Result codes in addition to enum pbft_mvcc_error. The client library retries after these. */
 #define MVCC_BUSY	64	/* the batch has reached its limit on work: try again */
@@ -39,7 +59,7 @@ enum mvcc_opcode {
 #define MVCC_PIECE	(56 * 1024)
 #define MVCC_UPLOADS	4		/* concurrent uploads per client */
 #define MVCC_LONG_LIST	255		/* this length of a list is followed by the real one(2) */
-#define MVCC_PACK_MAX	64		/* max. requests in one MVCC_OP_REQUESTS */
+#define MVCC_PACK_MAX	64		/* max. parts of one MVCC_OP_REQUESTS or MVCC_OP_MANY */
 /*
  * The bounds of a key range are truncated to this many bytes. All keys are shorter, so the range
  * still contains the same keys.

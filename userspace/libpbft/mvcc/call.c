@@ -193,8 +193,8 @@ static int send_directly(struct mvcc_call *c)
 	if (c->rq.type > PBFT_MVCC_TXN)
 		return mvcc_admin_send(c);
 	return mvcc_send(&c->task, c->encoded.writes ? MVCC_ORDERED : MVCC_READ,
-			 MVCC_OP_REQUESTS | c->encoded.long_keys | c->encoded.alone, &c->encoded.w,
-			 executed, NULL);
+			 MVCC_OP_REQUESTS | c->encoded.long_keys | c->encoded.alone | c->encoded.sparse,
+			 &c->encoded.w, executed, NULL);
 }
 
 void mvcc_call_restart(struct mvcc_call *c)
@@ -204,6 +204,7 @@ void mvcc_call_restart(struct mvcc_call *c)
 	mvcc_arena_free(&c->candidates);
 	c->response = (struct pbft_mvcc_response){ .type = c->rq.type };
 	c->fetch = (struct mvcc_fetch){ 0 };
+	c->omitted = 0;
 	c->n_pages = 0;
 	c->pages_done = 0;
 	if (c->encoded.w.len > DIRECT_MAX)
@@ -271,6 +272,7 @@ static int prepare(struct mvcc_call *c)
 
 	if (c->rq.type > PBFT_MVCC_TXN)
 		return c->rq.type > PBFT_MVCC_STATUS ? -EINVAL : 0;
+	mvcc_count_recall(c);
 	err = mvcc_encode(&c->encoded, &c->rq, c->key_max);
 	if (c->encoded.long_keys && mvcc_encode(&c->truncated, &c->rq, PBFT_MVCC_KEY_MAX) == -ENOMEM)
 		err = -ENOMEM;

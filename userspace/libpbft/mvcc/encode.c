@@ -8,7 +8,7 @@
 struct encoder {
 	struct pbft_kv_writer w;
 	u32 entries, key_max;
-	bool writes, long_list;
+	bool writes, long_list, ranges;
 	u8 long_keys;
 };
 
@@ -128,6 +128,7 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 	if (err)
 		return err;
 	e->writes |= rq->type != PBFT_MVCC_RANGE;
+	e->ranges |= !!rq->end.len;
 	if (rq->type == PBFT_MVCC_PUT) {
 		mvcc_put_string(w, rq->key);
 		mvcc_put_string(w, rq->value);
@@ -158,6 +159,7 @@ int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, u
 	*out = (struct mvcc_encoding){
 		e.w, e.writes, e.long_keys,
 		e.long_list || e.entries > PBFT_MVCC_ENTRIES_MAX ? MVCC_ALONE : 0,
+		e.ranges && !e.writes ? MVCC_SPARSE : 0,
 	};
 	return 0;
 }

@@ -92,7 +92,7 @@ static void poll_events(struct mvcc_poller *f)
 	if (f->permissions || f->cursor.len)
 		mvcc_put(&w, f->permissions, 8);
 	mvcc_put_bytes(&w, f->cursor.data, f->cursor.len);
-	if (mvcc_send(&f->task, mode_of(f), MVCC_OP_EVENTS, &w, page_arrived, NULL))
+	if (mvcc_send(&f->task, mode_of(f), MVCC_OP_EVENTS | MVCC_SPARSE, &w, page_arrived, NULL))
 		finish(f, -ENOMEM, 0);
 }
 
@@ -170,6 +170,8 @@ static void skip_unwatched(struct mvcc_poller *f)
 	f->at.index = until;
 }
 
+static void deliver(struct mvcc_poller *f);
+
 /*
  * Deliver the events to the watches, now that the events' large values have been fetched. If
  * compaction has removed one of the values meanwhile, the watches get an error. We do not know the
@@ -179,13 +181,22 @@ static void values_fetched(struct mvcc_task *t, int err)
 {
 	struct mvcc_poller *f = to_poller(t);
 
-	finish(f, err ?: f->fetch.count ? mvcc_watches_deliver(f) : 0, f->at.rev);
+	if (err || !f->fetch.count)
+		finish(f, err, f->at.rev);
+	else
+		deliver(f);
 }
 
-/* Serve the watches that need no large value first, so that they do not wait for the others. */
+/*
+ * Serve the watches that need no large value first, so that they do not wait for the others. Then
+ * fetch the next portion of values. If a later one would crowd the memory, leave it to another poll.
+ */
 static void deliver(struct mvcc_poller *f)
 {
+	const bool first = f->state != MVCC_POLLER_HAS_PAGE;
+
 	f->state = MVCC_POLLER_HAS_PAGE;
+	f->fetch = (struct mvcc_fetch){ 0 };
 	if (mvcc_watches_deliver(f)) {
 		finish(f, -ENOMEM, 0);
 		return;
@@ -196,7 +207,9 @@ static void deliver(struct mvcc_poller *f)
 		if (f->events[i].fetch_prev)
 			mvcc_fetch_add(&f->fetch, &f->arena, &f->events[i].e.prev);
 	}
-	if (f->fetch.bytes > f->arena.limit)
+	if (!first && (f->arena.err || f->arena.total + f->fetch.bytes > f->arena.limit / 2))
+		finish(f, 0, 0);
+	else if (f->fetch.bytes > f->arena.limit)
 		finish(f, -EFBIG, 0);
 	else
 		mvcc_fetch_start(&f->fetch, &f->task, &f->arena, values_fetched);
@@ -214,7 +227,7 @@ static void update_pause(const struct mvcc_poller *f, bool more, bool renewed)
 			  now_ns() - f->sent_at < f->task.m->client->cluster->cfg.t_base / 4;
 
 	ws->pause = idle ? min(max(2 * ws->pause, PAUSE_MIN), PAUSE_MAX) : 0;
-	if (!more && f->at.rev <= f->through)
+	if (!more && f->at.rev <= f->through && f->replies == 1)
 		ws->blocked = f->at.rev;
 	if (f->kind == MVCC_POLL_CURRENT)
 		ws->unwatched = f->n_events && !f->watched && !more ? ws->unwatched + 1 : 0;
@@ -317,7 +330,6 @@ void mvcc_poller_start(struct mvcc_poller *f, struct pbft_mvcc *m, u64 now)
 	f->watched = false;
 	f->arena = (struct mvcc_arena){ .limit = m->memory_limit };
 	f->n_events = 0;
-	f->fetch = (struct mvcc_fetch){ 0 };
 	mvcc_task_start(&f->task, m, poller_timer);
 	if (pause)
 		mvcc_task_set_timer(&f->task, now + pause);

@@ -19,7 +19,8 @@
 enum mvcc_mode {
 	/*
 	 * A lease renewal. It is an ordered operation that is sent before all other queued ones, so
-	 * that a long queue does not let the lease expire.
+	 * that a long queue does not let the lease expire. Where grants and revocations can be combined
+	 * with renewals, they go the same way.
 	 */
 	MVCC_RENEWAL,
 	MVCC_ORDERED,
@@ -57,6 +58,8 @@ struct pbft_mvcc {
 	struct list_head queue[MVCC_MODES];
 	struct list_head sent;
 	u32 in_flight[MVCC_MODES];
+	u32 bulk_bytes;		/* of the results that the reads of MVCC_BULK in flight expect */
+	u64 old_until;		/* until then, assume that the cluster lacks version 5 */
 	bool blocked;		/* @client cannot take another operation for now */
 	struct list_head tasks;
 	struct list_head dormant;	/* tasks that only need to be ended at the close */
@@ -65,6 +68,8 @@ struct pbft_mvcc {
 	bool polling, closing;
 	u64 reverted;		/* that statistic of @client when we last looked */
 	u64 revision;		/* the highest revision that any result has reported */
+
+	struct mvcc_count *counts;	/* NULL until a list is read in pages: see count.c */
 
 	struct mvcc_call *uploading[MVCC_UPLOADS];
 	struct list_head wait_to_upload;
@@ -86,16 +91,28 @@ void mvcc_task_end(struct mvcc_task *t);
 
 /* Add this to an opcode to send the operation with MVCC_MAGIC_LONG. */
 #define MVCC_LONG	0x80
-/* Add this if the service may refuse the request for its size, and with it the whole operation. */
+/*
+ * Add this if the service may refuse the request for its size, and with it the whole operation, or if
+ * an operation that is usually brief has a long result.
+ */
 #define MVCC_ALONE	0x40
 
 /*
  * Queue an operation of @opcode with a copy of its @fields. @fn gets its result. With
  * MVCC_OP_REQUESTS, @fields holds one request, which may be sent together with others. Return 0 or
  * -ENOMEM.
+ *
+ * MVCC_SPARSE may be added to @opcode, and is left out where the cluster lacks version 5. An operation
+ * of that version gets PBFT_MVCC_MALFORMED there, and mvcc_has_bulk() is then false for a while.
  */
 int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct pbft_kv_writer *fields,
 	      mvcc_reply_fn *fn, void *arg);
+
+static inline bool mvcc_has_bulk(const struct pbft_mvcc *m)
+{
+	return !m->old_until || now_ns() >= m->old_until;
+}
+
 /* Extract one request's result from the result of MVCC_OP_REQUESTS. Return its code, or -errno. */
 int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one);
 
@@ -143,6 +160,8 @@ struct mvcc_fetch {
 	size_t count, bytes;
 	size_t next, offset;	/* index in @missing and offset of the next piece to request */
 	u32 in_flight;
+	bool singly;		/* the cluster lacks MVCC_OP_VALUES */
+	struct mvcc_piece *spare;	/* the records of reads that have been answered */
 	struct mvcc_arena *arena;
 	int (*check)(struct mvcc_task *t);	/* if set, an error from it ends the fetch early */
 	void (*done)(struct mvcc_task *t, int err);
@@ -156,6 +175,8 @@ void mvcc_fetch_add(struct mvcc_fetch *f, struct mvcc_arena *a, struct pbft_mvcc
  */
 void mvcc_fetch_start(struct mvcc_fetch *f, struct mvcc_task *t, struct mvcc_arena *a,
 		      void (*done)(struct mvcc_task *t, int err));
+/* A read of values, which has this @arg, has left the queue. */
+void mvcc_fetch_sent(struct mvcc_task *t, void *arg);
 
 /* ---- requests (encode.c, call.c, range.c) ------------------------------------------------ */
 
@@ -164,6 +185,7 @@ struct mvcc_encoding {
 	bool writes;
 	u8 long_keys;			/* MVCC_LONG or 0 */
 	u8 alone;			/* MVCC_ALONE or 0 */
+	u8 sparse;			/* MVCC_SPARSE if it only reads, and has a range of keys; or 0 */
 };
 
 /* Check a RANGE, PUT, DELETE or TXN request, and encode it for keys of up to @key_max bytes. */
@@ -195,6 +217,7 @@ struct mvcc_pages {
 	u64 counted;
 	u64 requested;		/* number of pages after the first */
 	size_t comparable;	/* so many of the response's first keys can be sorted */
+	bool cut;		/* the memory limit has ended the range before its own limit */
 	size_t kept;		/* bytes that the candidates took after the last selection */
 };
 
@@ -215,6 +238,8 @@ struct mvcc_call {
 	/* What replaces @encoded if the cluster has no long keys yet. Empty if the request puts one. */
 	struct mvcc_encoding truncated;
 	u32 key_max;			/* the longest key that we assume the cluster to have */
+	u64 known_count;		/* of the range's keys, if an earlier page has told; or 0 */
+	size_t omitted;			/* bytes of the values that the pages have left out */
 	u32 refusals;			/* how often the request has been answered BUSY */
 	u64 expires;			/* when the call times out; 0: never */
 	pbft_mvcc_done_fn done;
@@ -271,6 +296,11 @@ void mvcc_call_abandon(struct mvcc_call *c);
  * (admin.c). Return 0 or -ENOMEM.
  */
 int mvcc_admin_send(struct mvcc_call *c);
+
+/* count.c: if @c continues a list, take its count from the previous page instead of asking for it. */
+void mvcc_count_recall(struct mvcc_call *c);
+/* Complete the count of the response, and keep what remains of it for the list's next page. */
+void mvcc_count_remember(struct mvcc_call *c);
 
 /* watch.c: the history has become another one. Forget its revisions, and end all watches as compacted. */
 void mvcc_forget_history(struct pbft_mvcc *m);

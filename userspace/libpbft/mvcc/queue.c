@@ -21,13 +21,13 @@
  * them.
  */
 #define ENTRY_MIN	5
-/* A small request waits for at most so many large replies, at the replicas and on the network. */
-#define BULK_READS	4
+#define SMALL_READS	8
+#define OLD_RETRY	(10 * NSEC_PER_SEC)	/* after which cluster version 5 is tried again */
 
+/* The client's window of bytes limits MVCC_BULK too. */
 static const u32 in_flight_max[MVCC_MODES] = {
-	[MVCC_RENEWAL] = 24, [MVCC_ORDERED] = 16,
-	[MVCC_READ] = PBFT_CLIENT_READS - BULK_READS - MVCC_POLLS, [MVCC_BULK] = BULK_READS,
-	[MVCC_POLL] = MVCC_POLLS,
+	[MVCC_RENEWAL] = 24, [MVCC_ORDERED] = 16, [MVCC_READ] = SMALL_READS,
+	[MVCC_BULK] = PBFT_BULK_READS, [MVCC_POLL] = MVCC_POLLS,
 };
 
 struct op {
@@ -37,7 +37,7 @@ struct op {
 	struct mvcc_task *task;
 	bool sent, alone;
 	bool cacheable;			/* it may be sent in a packed READ */
-	u8 magic, opcode;
+	u8 magic, opcode, sparse;
 	mvcc_reply_fn *fn;
 	void *arg;
 	u32 len;
@@ -49,6 +49,8 @@ struct flight {
 	struct list_head node;		/* in m->sent */
 	struct pbft_mvcc *m;		/* NULL: the struct pbft_mvcc has been closed */
 	enum mvcc_mode way;
+	u8 opcode;			/* as it was sent; 0 for a packed READ */
+	u32 bulk_bytes;			/* its share of m->bulk_bytes */
 	struct list_head ops;
 };
 
@@ -141,6 +143,7 @@ static void land(struct flight *f)
 	if (!f->m)
 		return;
 	f->m->in_flight[f->way]--;
+	f->m->bulk_bytes -= f->bulk_bytes;
 	f->m->blocked = false;
 	list_del(&f->node);
 }
@@ -150,7 +153,8 @@ static void finish_op(struct flight *f, int err, struct mvcc_reader *r)
 {
 	struct op *op = list_first_entry(&f->ops, struct op, node);
 	struct mvcc_reader one = *r;
-	const int code = err ?: op->opcode == MVCC_OP_REQUESTS ? mvcc_unpack(r, &one) : 0;
+	const bool shared = op->opcode == MVCC_OP_REQUESTS || f->opcode == MVCC_OP_MANY;
+	const int code = err ?: shared ? mvcc_unpack(r, &one) : 0;
 
 	list_del(&op->node);
 	if (op->task) {
@@ -174,6 +178,11 @@ static void send_again(struct flight *f, enum mvcc_mode way)
 	list_move_tail(&op->node, &op->task->m->queue[way]);
 }
 
+static bool needs_bulk(u8 opcode)
+{
+	return opcode > MVCC_OP_EVENTS;
+}
+
 static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	struct mvcc_reader r = { result, len, false };
@@ -184,7 +193,14 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	while (err == -ETIMEDOUT && f->way != MVCC_ORDERED && f->way != MVCC_RENEWAL &&
 	       !list_empty(&f->ops))
 		send_again(f, f->way);
-	err = err ?: code_of(&r, status);
+	if (!err) {
+		err = code_of(&r, status);
+		if (err == PBFT_MVCC_MALFORMED && needs_bulk(f->opcode) && f->m) {
+			f->m->old_until = now_ns() + OLD_RETRY;
+			while (!list_empty(&f->ops))
+				send_again(f, f->way);
+		}
+	}
 	while (!list_empty(&f->ops))
 		finish_op(f, err, &r);
 	free(f);
@@ -232,8 +248,8 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct p
 		return -ENOMEM;
 	*op = (struct op){
 		.task = t, .magic = opcode & MVCC_LONG ? MVCC_MAGIC_LONG : MVCC_MAGIC,
-		.opcode = opcode & ~(MVCC_LONG | MVCC_ALONE), .alone = opcode & MVCC_ALONE,
-		.fn = fn, .arg = arg, .len = fields->len,
+		.opcode = opcode & ~(MVCC_LONG | MVCC_ALONE | MVCC_SPARSE), .alone = opcode & MVCC_ALONE,
+		.sparse = opcode & MVCC_SPARSE, .fn = fn, .arg = arg, .len = fields->len,
 	};
 	op->cacheable = opcode == MVCC_OP_REQUESTS &&
 			mvcc_reads_one_key((struct mvcc_reader){ fields->out, fields->len, false });
@@ -272,6 +288,7 @@ static u32 pack(struct pbft_mvcc *m, enum mvcc_mode way, struct pbft_kv_writer *
 	const size_t limit = pack_limit(m->client, way);
 	u32 count = 0, entries = 0;
 	struct op *op = list_first_entry(&m->queue[way], struct op, node);
+	u8 sparse = 0;
 
 	mvcc_put(w, op->magic, 1);
 	mvcc_put(w, op->opcode, 1);
@@ -284,9 +301,33 @@ static u32 pack(struct pbft_mvcc *m, enum mvcc_mode way, struct pbft_kv_writer *
 			      entries > PBFT_MVCC_ENTRIES_MAX))
 			break;
 		mvcc_put_bytes(w, op->fields, op->len);
+		sparse |= op->sparse;
 		count++;
 	}
+	if (sparse && mvcc_has_bulk(m))
+		w->out[1] |= MVCC_SPARSE;
 	return count;
+}
+
+/* Like pack(), as MVCC_OP_MANY. Return 0 if fewer than two operations can be combined that way. */
+static u32 pack_brief(struct pbft_mvcc *m, enum mvcc_mode way, struct pbft_kv_writer *w)
+{
+	const size_t limit = pack_limit(m->client, way);
+	u32 count = 0;
+	struct op *op;
+
+	mvcc_put(w, MVCC_MAGIC, 1);
+	mvcc_put(w, MVCC_OP_MANY, 1);
+	list_for_each_entry(op, &m->queue[way], node) {
+		if (!mvcc_is_brief(op->opcode) || op->alone || count == MVCC_PACK_MAX ||
+		    w->len + 5 + op->len > limit)
+			break;
+		mvcc_put(w, 1 + op->len, 4);
+		mvcc_put(w, op->opcode, 1);
+		mvcc_put_bytes(w, op->fields, op->len);
+		count++;
+	}
+	return count > 1 && mvcc_has_bulk(m) ? count : 0;
 }
 
 /*
@@ -317,9 +358,21 @@ static u32 pack_cacheable(struct pbft_mvcc *m, struct pbft_kv_writer *w)
 	return count > 1 ? count : 0;
 }
 
+/* Return the most bytes of the result of the next read in the queue of MVCC_BULK. */
+static u32 next_bulk_bytes(const struct pbft_mvcc *m)
+{
+	const struct op *op = list_first_entry(&m->queue[MVCC_BULK], struct op, node);
+
+	return op->opcode != MVCC_OP_VALUES ? PBFT_OP_MAX :
+	       mvcc_get(&(struct mvcc_reader){ op->fields + 4, 4, false }, 4);
+}
+
 static bool can_send(const struct pbft_mvcc *m, enum mvcc_mode way)
 {
-	return !list_empty(&m->queue[way]) && m->in_flight[way] < in_flight_max[way] && !m->blocked;
+	if (list_empty(&m->queue[way]) || m->in_flight[way] == in_flight_max[way] || m->blocked)
+		return false;
+	return way != MVCC_BULK || !m->bulk_bytes ||
+	       m->bulk_bytes + next_bulk_bytes(m) <= m->client->bulk.bytes;
 }
 
 /*
@@ -331,7 +384,8 @@ static int submit_flight(struct pbft_mvcc *m, enum mvcc_mode way, struct flight 
 	int (*const submit)(struct pbft_client *c, const void *op, u32 len, u64 timeout,
 			    pbft_done_fn done, void *arg) =
 		way == MVCC_POLL ? pbft_client_long_poll :
-		way == MVCC_READ || way == MVCC_BULK ? pbft_client_read : pbft_client_submit;
+		way == MVCC_BULK ? pbft_client_read_bulk :
+		way == MVCC_READ ? pbft_client_read : pbft_client_submit;
 	u8 buf[PBFT_OP_MAX];
 	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 
@@ -339,33 +393,47 @@ static int submit_flight(struct pbft_mvcc *m, enum mvcc_mode way, struct flight 
 	if (*count && !pbft_client_read_packed(m->client, buf, w.len, packed_answered, f))
 		return 0;
 	w.len = 0;
-	*count = pack(m, way, &w);
+	*count = pack_brief(m, way, &w);
+	if (!*count) {
+		w.len = 0;
+		*count = pack(m, way, &w);
+	}
+	f->opcode = buf[1];
+	if (needs_bulk(f->opcode) && !mvcc_has_bulk(m))
+		return PBFT_MVCC_MALFORMED;
 	return submit(m->client, buf, w.len, 0, answered, f);
 }
 
 static void send_next(struct pbft_mvcc *m, enum mvcc_mode way)
 {
 	struct flight *f = malloc(sizeof(*f));
+	struct op *op = NULL;
+	int err = -EAGAIN;
 	u32 count;
-	const int err = f ? submit_flight(m, way, f, &count) : -EAGAIN;
 
+	if (f) {
+		*f = (struct flight){ .m = m, .way = way };
+		err = submit_flight(m, way, f, &count);
+	}
 	if (err == -EAGAIN) {
 		m->blocked = true;
 		free(f);
 		return;
 	}
-	*f = (struct flight){ .m = m, .way = way };
 	INIT_LIST_HEAD(&f->ops);
 	list_add_tail(&f->node, &m->sent);
 	m->in_flight[way]++;
+	f->bulk_bytes = way == MVCC_BULK ? next_bulk_bytes(m) : 0;
+	m->bulk_bytes += f->bulk_bytes;
 	while (count--) {
-		struct op *op = list_first_entry(&m->queue[way], struct op, node);
-
+		op = list_first_entry(&m->queue[way], struct op, node);
 		op->sent = true;
 		list_move_tail(&op->node, &f->ops);
 	}
 	if (err)
 		answered(f, err, 0, NULL, 0);
+	else if (op->opcode == MVCC_OP_VALUES || op->opcode == MVCC_OP_VALUE)
+		mvcc_fetch_sent(op->task, op->arg);
 }
 
 /* ---- the event loop ----------------------------------------------------------------------- */
@@ -481,6 +549,7 @@ void pbft_mvcc_close(struct pbft_mvcc *m)
 	}
 	list_for_each_entry(f, &m->sent, node)
 		f->m = NULL;
+	free(m->counts);
 	free(m->watches);
 	free(m);
 }

@@ -5,9 +5,14 @@
  * It then sorts the keys and applies the request's limit. Finally, for the keys that remain, it
  * fetches any values that were too large for a page.
  *
- * A sorted or filtered range with a limit keeps only the best keys so far, the candidates.
+ * A sorted or filtered range with a limit keeps only the best keys so far, the candidates. A range with
+ * a limit that would exceed the memory limit ends early, as if its limit were lower.
  */
 #include "priv.h"
+
+#define MEMORY_MARGIN	(1u << 20)	/* for one more page, and the arena's partly used blocks */
+/* A range that ends early takes this part of the memory limit, which spares its caller's memory too. */
+#define SHORT_PAGE_SHARE	4
 
 static bool is_range(const struct mvcc_pages *p)
 {
@@ -42,6 +47,7 @@ static void add_version(struct mvcc_call *c, struct mvcc_pages *p, struct pbft_m
 		return;
 	if (mvcc_range_flags(rq) & PBFT_MVCC_KEYS_ONLY)
 		kv->value = (struct pbft_slice){ "", 0 };
+	c->omitted += kv->value.data || selects(p) ? 0 : kv->value.len;
 	mvcc_append_version(arena_of(c, p), p->response, *kv);
 }
 
@@ -139,14 +145,43 @@ static void fetch_values(struct mvcc_call *c)
 		mvcc_fetch_start(&c->fetch, &c->task, &c->arena, values_fetched);
 }
 
+/* Could the response exceed the memory limit with @values more bytes, if the array of @p grows again? */
+static bool lacks_memory(const struct mvcc_call *c, const struct mvcc_pages *p, size_t values)
+{
+	const size_t limit = c->arena.limit;
+
+	return is_range(p) && p->rq->limit > 0 && p->response->n_kvs &&
+	       c->arena.total + values + 2 * p->response->n_kvs * sizeof(struct pbft_mvcc_kv) >
+	       limit - min_t(size_t, limit / 2, MEMORY_MARGIN);
+}
+
+/* End the range early, after at least one key, unless all its missing values fit. */
+static void shorten(struct mvcc_call *c, struct mvcc_pages *p)
+{
+	struct pbft_mvcc_response *res = p->response;
+	size_t bytes = c->fetch.bytes, fit = 1;
+
+	for (size_t i = 0; i < res->n_kvs; i++) {
+		bytes += res->kvs[i].value.data ? 0 : res->kvs[i].value.len;
+		fit = bytes <= c->arena.limit / SHORT_PAGE_SHARE ? i + 1 : fit;
+	}
+	if (fit < res->n_kvs && (p->cut || lacks_memory(c, p, bytes))) {
+		res->n_kvs = fit;
+		res->more = true;
+	}
+}
+
 static void complete_ranges(struct mvcc_call *c)
 {
-	for (const struct mvcc_pages *p = c->pages; p < c->pages + c->n_pages; p++) {
-		if (is_range(p) && p->rq->sort != PBFT_MVCC_VALUE)
+	for (struct mvcc_pages *p = c->pages; p < c->pages + c->n_pages; p++) {
+		if (is_range(p) && p->rq->sort != PBFT_MVCC_VALUE) {
 			mvcc_sort_and_limit(p);
+			shorten(c, p);
+		}
 		for (size_t i = 0; i < p->response->n_kvs; i++)
 			mvcc_fetch_add(&c->fetch, &c->arena, &p->response->kvs[i]);
 	}
+	mvcc_count_remember(c);
 	fetch_values(c);
 }
 
@@ -166,18 +201,20 @@ static void request_page(struct mvcc_call *c)
 {
 	struct mvcc_pages *p = &c->pages[c->pages_done];
 	const u32 limit = is_range(p) ? mvcc_range_limit(p->rq) : 0;
-	const bool only_count = limit && p->response->n_kvs >= limit;
+	const bool only_count = limit && (p->response->n_kvs >= limit || lacks_memory(c, p, c->omitted));
 	u8 buf[MVCC_LONG_FIELDS_MAX], opcode;
 	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 
 	if (!mvcc_call_may_grow(c, false, request_page))
 		return;
+	p->cut |= only_count && p->response->n_kvs < limit;
 	p->requested++;
 	mvcc_put_pos(&w, p->at);
 	mvcc_put(&w, mvcc_range_flags(p->rq) | (only_count ? PBFT_MVCC_COUNT_ONLY : 0) |
 		     (omits_values(p) ? PBFT_MVCC_KEYS_ONLY : 0), 1);
 	mvcc_put(&w, limit && !only_count ? limit - p->response->n_kvs : 0, 4);
-	opcode = MVCC_OP_PAGE | mvcc_encode_range(&w, p->next, p->rq->end, c->key_max);
+	opcode = MVCC_OP_PAGE | mvcc_encode_range(&w, p->next, p->rq->end, c->key_max) |
+		 (p->rq->end.len ? MVCC_SPARSE : 0);
 	if (mvcc_send(&c->task, p->rq->end.len ? MVCC_BULK : MVCC_READ, opcode, &w, page_arrived, NULL))
 		fail(c, -ENOMEM);
 }

@@ -42,7 +42,8 @@ void mvcc_sort_and_limit(const struct mvcc_pages *p)
 	if (res->n_kvs && (rq->sort != PBFT_MVCC_KEY || rq->flags & PBFT_MVCC_DESCEND))
 		qsort_r(res->kvs, res->n_kvs, sizeof(*res->kvs), compare, (void *)rq);
 	res->count = p->counted;
-	res->more = rq->limit > 0 && matching > (u64)rq->limit && !(rq->flags & PBFT_MVCC_COUNT_ONLY);
+	res->more = rq->limit > 0 && matching > (p->cut ? res->n_kvs : (u64)rq->limit) &&
+		    !(rq->flags & PBFT_MVCC_COUNT_ONLY);
 	if (res->more)
 		res->n_kvs = min_t(u64, res->n_kvs, rq->limit);
 	for (size_t i = 0; rq->flags & PBFT_MVCC_KEYS_ONLY && i < res->n_kvs; i++)

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Decodes versions of keys, and fetches in pieces the values that were too large for a result. */
+/* Decodes versions of keys, and fetches the values that a result has omitted. */
 #include "priv.h"
 
-#define WINDOW	4	/* maximum number of outstanding requests for pieces of values */
+/* A read asks for a quarter of the window, so that one burst is short where the window is small. */
+#define READS_PER_WINDOW	4
 
 void mvcc_get_version(struct mvcc_reader *r, struct pbft_mvcc_kv *kv)
 {
@@ -55,41 +56,76 @@ void mvcc_fetch_add(struct mvcc_fetch *f, struct mvcc_arena *a, struct pbft_mvcc
 	f->bytes += kv->value.len;
 }
 
-/* The destination of one requested piece of a value. */
-struct piece {
+/* One read: @len bytes of the missing values, from @offset in the one at @index on. */
+struct mvcc_piece {
 	struct mvcc_fetch *fetch;
-	u8 *to;
-	size_t len;
+	size_t index, offset, len;
+	struct mvcc_piece *next;	/* in fetch->spare */
 };
 
 static mvcc_reply_fn piece_arrived;
 
+/* Append to @w the positions of the next values, at most @count and @room bytes. Return their bytes. */
+static size_t take_values(struct mvcc_fetch *f, struct pbft_kv_writer *w, u32 count, size_t room)
+{
+	size_t len = 0;
+
+	while (count-- && len < room && f->next < f->count) {
+		const struct pbft_mvcc_kv *kv = f->missing[f->next];
+		const size_t part = min(kv->value.len - f->offset, room - len);
+
+		mvcc_put_pos(w, (struct mvcc_pos){ kv->mod_revision, kv->index });
+		len += part;
+		f->offset = (f->offset + part) % kv->value.len;
+		f->next += !f->offset;
+	}
+	return len;
+}
+
 static int request_piece(struct mvcc_fetch *f, struct mvcc_task *t)
 {
-	struct pbft_mvcc_kv *kv = f->missing[f->next];
-	struct piece *p = mvcc_alloc(f->arena, sizeof(*p));
-	u8 *value = f->offset ? (u8 *)kv->value.data : mvcc_alloc(f->arena, kv->value.len + 1);
+	const struct pbft_client *c = t->m->client;
+	struct mvcc_piece *p = f->spare ?: mvcc_alloc(f->arena, sizeof(*p));
 	struct pbft_kv_writer w = MVCC_FIELDS;
+	int err;
 
-	if (!p || !value)
+	if (!p)
 		return f->arena->err;
-	value[kv->value.len] = 0;
-	kv->value.data = value;
-	*p = (struct piece){ f, value + f->offset, min_t(size_t, kv->value.len - f->offset, MVCC_PIECE) };
-	mvcc_put_pos(&w, (struct mvcc_pos){ kv->mod_revision, kv->index });
-	mvcc_put(&w, f->offset / MVCC_PIECE, 1);
-	f->offset += p->len;
-	if (f->offset == kv->value.len) {
-		f->offset = 0;
-		f->next++;
+	f->spare = f->spare ? p->next : NULL;
+	*p = (struct mvcc_piece){ .fetch = f, .index = f->next, .offset = f->offset };
+	if (f->singly) {
+		p->len = take_values(f, &w, 1, MVCC_PIECE);
+		mvcc_put(&w, p->offset / MVCC_PIECE, 1);
+	} else {
+		mvcc_put(&w, p->offset, 8);
+		p->len = take_values(f, &w, min_t(u32, (pbft_read_op_max(c) - 10) / 12, MVCC_VALUES_MAX),
+				     min_t(u32, c->bulk.bytes / READS_PER_WINDOW, MVCC_PIECE));
+		mvcc_patch(&w, 4, p->len, 4);
 	}
-	f->in_flight++;
-	return mvcc_send(t, MVCC_BULK, MVCC_OP_VALUE, &w, piece_arrived, p);
+	err = mvcc_send(t, MVCC_BULK, f->singly ? MVCC_OP_VALUE : MVCC_OP_VALUES, &w, piece_arrived, p);
+	if (err) {
+		f->next = p->index;
+		f->offset = p->offset;
+	}
+	f->in_flight += !err;
+	return err;
+}
+
+/*
+ * A fetch has only one read in the queue, so that all fetches take turns at the window. A failure here
+ * is tried again, and reported, when the last read in flight has been answered.
+ */
+void mvcc_fetch_sent(struct mvcc_task *t, void *arg)
+{
+	struct mvcc_fetch *f = ((struct mvcc_piece *)arg)->fetch;
+
+	if (f->next < f->count)
+		request_piece(f, t);
 }
 
 static void continue_fetch(struct mvcc_fetch *f, struct mvcc_task *t, int err)
 {
-	while (!err && f->next < f->count && f->in_flight < WINDOW)
+	if (!err && !f->in_flight && f->next < f->count)
 		err = request_piece(f, t);
 	if (err)
 		mvcc_task_cancel(t);
@@ -97,23 +133,54 @@ static void continue_fetch(struct mvcc_fetch *f, struct mvcc_task *t, int err)
 		f->done(t, err);
 }
 
+static void copy_values(const struct mvcc_piece *p, struct mvcc_reader *r)
+{
+	size_t offset = p->offset;
+
+	for (struct pbft_mvcc_kv **kv = p->fetch->missing + p->index; r->left; kv++, offset = 0) {
+		const struct pbft_slice part = mvcc_get_bytes(r, min((*kv)->value.len - offset, r->left));
+
+		memcpy((u8 *)(*kv)->value.data + offset, part.data, part.len);
+	}
+}
+
 static void piece_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
 {
-	const struct piece *p = arg;
+	struct mvcc_piece *p = arg;
+	struct mvcc_fetch *f = p->fetch;
 
-	p->fetch->in_flight--;
-	if (!err && p->fetch->check)
-		err = p->fetch->check(t);
+	if (err == PBFT_MVCC_MALFORMED && !f->singly) {
+		mvcc_task_cancel(t);
+		f->singly = true;
+		f->in_flight = 0;
+		f->next = 0;
+		f->offset = 0;
+		continue_fetch(f, t, 0);
+		return;
+	}
+	f->in_flight--;
+	if (!err && f->check)
+		err = f->check(t);
 	if (!err && r->left != p->len)
 		err = -EBADMSG;
 	if (!err)
-		memcpy(p->to, r->p, p->len);
-	continue_fetch(p->fetch, t, err);
+		copy_values(p, r);
+	p->next = f->spare;
+	f->spare = p;
+	continue_fetch(f, t, err);
 }
 
+/* One allocation holds all values, so that the memory limit is not spent on the gaps between them. */
 void mvcc_fetch_start(struct mvcc_fetch *f, struct mvcc_task *t, struct mvcc_arena *a,
 		      void (*done)(struct mvcc_task *t, int err))
 {
+	u8 *at = f->count ? mvcc_alloc(a, f->bytes + f->count) : NULL;
+
+	for (size_t i = 0; at && i < f->count; i++) {
+		f->missing[i]->value.data = at;
+		at += f->missing[i]->value.len;
+		*at++ = 0;
+	}
 	f->arena = a;
 	f->done = done;
 	continue_fetch(f, t, a->err);

@@ -93,6 +93,8 @@ void mvcc_forget_history(struct pbft_mvcc *m)
 	struct pbft_mvcc_watch *w;
 
 	m->revision = 0;
+	free(m->counts);
+	m->counts = NULL;
 	if (!ws)
 		return;
 	ws->witness = 0;
@@ -119,10 +121,12 @@ static void fail(struct pbft_mvcc_watch *w, int err, u64 resume)
 	mvcc_watch_notify(w, err, &u);
 }
 
-static void created(struct pbft_mvcc_watch *w, const struct pbft_mvcc_update *u, u64 resume)
+/* @first is 0, or a revision before which the watch has no event. */
+static void created(struct pbft_mvcc_watch *w, const struct pbft_mvcc_update *u, u64 resume,
+		    u64 first)
 {
 	w->task.m->revision = max_t(u64, w->task.m->revision, u->revision);
-	w->cursor.next = w->start ?: (u64)u->revision + 1;
+	w->cursor.next = w->start ? max(w->start, resume ? 0 : first) : (u64)u->revision + 1;
 	if (mvcc_watch_notify(w, 0, u) && resume)
 		fail(w, PBFT_MVCC_COMPACTED, resume);
 }
@@ -135,6 +139,11 @@ static void status_arrived(struct mvcc_task *t, void *range, int err, struct mvc
 	struct mvcc_watches *ws = t->m->watches;
 	u64 resume, permissions;
 
+	if (err == PBFT_MVCC_MALFORMED && !w->refused) {
+		w->refused = true;
+		mvcc_task_set_timer(t, 0);
+		return;
+	}
 	u.compacted = mvcc_get(r, 8);
 	mvcc_get(r, 8);		/* the store's size */
 	resume = mvcc_get(r, 8);
@@ -158,20 +167,25 @@ static void status_arrived(struct mvcc_task *t, void *range, int err, struct mvc
 	else if (w->cursor.next)
 		update_live(w);
 	else
-		created(w, &u, resume);
+		created(w, &u, resume, mvcc_get(r, 8));
 }
 
-/* Only a client with a role names the range, which replicas refuse before cluster version 3. */
+/*
+ * A watch of old revisions asks where its first event is. Of the others, only those of a client with a
+ * role name their range, which replicas refuse before cluster version 3.
+ */
 static int send_status(struct pbft_mvcc_watch *w)
 {
-	struct mvcc_range *range = w->task.m->watches->permissions ? &w->cursor.span.range : NULL;
+	const bool resumes = w->start && !w->cursor.next && !w->refused;
+	struct mvcc_range *range = resumes || w->task.m->watches->permissions ? &w->cursor.span.range : NULL;
 	struct pbft_kv_writer fields = MVCC_FIELDS;
 
 	w->known = w->task.m->revision;
 	mvcc_put(&fields, w->start, 8);
 	if (range)
 		mvcc_put_range(&fields, range->key, range->end);
-	return mvcc_send(&w->task, MVCC_READ, PBFT_MVCC_STATUS, &fields, status_arrived, range);
+	return mvcc_send(&w->task, MVCC_READ, resumes ? MVCC_OP_WATCH : PBFT_MVCC_STATUS, &fields,
+			 status_arrived, range);
 }
 
 /* Check the watch, or close it if the user has closed the client without doing so. */

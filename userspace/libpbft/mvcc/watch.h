@@ -61,6 +61,7 @@ struct pbft_mvcc_watch {
 	bool member;		/* the group's cursor stands for @cursor */
 	bool checked;		/* the client may read the range, under watches->permissions */
 	bool paused, ended, closed;
+	bool refused;		/* the cluster lacks MVCC_OP_WATCH */
 	bool interrupted;	/* its timer is to end it: see mvcc_forget_history() */
 	pbft_mvcc_watch_fn fn;
 	void *arg;
@@ -80,6 +81,7 @@ struct mvcc_poller {
 	struct mvcc_task task;
 	enum { MVCC_POLLER_FREE, MVCC_POLLER_READS, MVCC_POLLER_HAS_PAGE } state;
 	enum mvcc_poll_kind kind;
+	bool sweeps;		/* it serves the oldest watches, so that they meet the others */
 	u32 flags;
 	u64 after;		/* this poll fetches the events after this revision */
 	/* Replicas answer this poll only once they have reached this revision. */

@@ -100,7 +100,7 @@ static bool lacks_poller(const struct pbft_mvcc *m, const struct mvcc_cursor *c,
 /*
  * Set up @f for the watches of its kind that no poller serves, or return false if there are none.
  * If their revisions are far apart, @f serves only those near the newest one, or among watches that
- * catch up, near the one that has waited longest.
+ * catch up, near the oldest one or the one that has waited longest.
  */
 static bool plan(struct pbft_mvcc *m, struct mvcc_poller *f)
 {
@@ -108,7 +108,8 @@ static bool plan(struct pbft_mvcc *m, struct mvcc_poller *f)
 	struct mvcc_range range;
 
 	list_for_each_entry(c, &m->watches->cursors, node)
-		if ((!front || (!f->kind && c->next > front->next)) && lacks_poller(m, c, f->kind))
+		if ((!front || (f->kind ? f->sweeps && c->next < front->next : c->next > front->next)) &&
+		    lacks_poller(m, c, f->kind))
 			front = c;
 	if (!front)
 		return false;
@@ -148,6 +149,7 @@ static bool start_poller(struct pbft_mvcc *m, enum mvcc_poll_kind kind, u64 now)
 	static const u32 most[MVCC_POLL_KINDS] = { MVCC_POLLS, 3, 1, 1 };
 	struct mvcc_watches *ws = m->watches;
 	struct mvcc_poller *f = NULL;
+	bool sweeps = kind == MVCC_POLL_BEHIND;
 	u32 others = 0;
 
 	for (struct mvcc_poller *p = ws->poller; p < ws->poller + MVCC_POLLERS; p++) {
@@ -155,10 +157,12 @@ static bool start_poller(struct pbft_mvcc *m, enum mvcc_poll_kind kind, u64 now)
 			f = f ?: p;
 		else if (p->kind == kind)
 			others += kind || p->state == MVCC_POLLER_READS;
+		sweeps &= p->state == MVCC_POLLER_FREE || !p->sweeps;
 	}
 	if (!f || others == most[kind])
 		return false;
 	f->kind = kind;
+	f->sweeps = sweeps;
 	if (!plan(m, f))
 		return false;
 	if (kind == MVCC_POLL_CURRENT)

@@ -17,7 +17,8 @@ from .errors import Refused, UnexpectedAnswer
 
 T = TypeVar("T")
 
-_PAGE = 256                             # keys that one request lists
+_PAGE = 256                             # keys that one request lists, unless their size is known
+_PAGE_BYTES, _PAGE_MAX = 4 << 20, 8192  # the aim and the limit if it is
 
 
 def is_needed(error: Exception) -> bool:
@@ -34,10 +35,8 @@ def check_service(owner: Coordinator, error: Exception, timeout: Optional[float]
         return
     if not isinstance(error, ValueError):
         raise error
-    try:
-        yield from owner.revision(timeout)
-    except (Refused, UnexpectedAnswer):
-        raise error from None
+    if not (yield from runs_mvcc(owner, timeout)):
+        raise error
 
 
 @dataclass
@@ -77,12 +76,27 @@ def cas(key: Data, old: Optional[Data], new: Data) -> Plan[bool]:
     return Plan(lambda: _kv.cas(key, old, new), request, bool)
 
 
-def page(prefix: Data, after: Data) -> Plan[_kv.Page]:
+def runs_mvcc(owner: Coordinator, timeout: Optional[float]) -> Steps[bool]:
+    try:
+        yield from owner.revision(timeout)
+    except (Refused, UnexpectedAnswer):
+        return False
+    return True
+
+
+def page_keys(records: list[tuple[bytes, bytes]]) -> int:
+    """Return how many keys the next page should have, if they resemble these."""
+    size = sum(len(key) + len(value) for key, value in records)
+    return max(1, min(_PAGE_MAX, _PAGE_BYTES * len(records) // max(size, 1)))
+
+
+def page(prefix: Data, after: Data, keys: int = 0) -> Plan[_kv.Page]:
+    """With `keys`, the page is an mvcc range. That is not limited to one reply in a round trip."""
     def request() -> mvcc.Get:
         start, end = _structs.bounds(prefix, None, True)
         if to_bytes(after):
             start = max(start, to_bytes(after) + b"\0")
-        return mvcc.Get(start, end, limit=_PAGE)
-    return Plan(lambda: _kv.page(prefix, after), request,
+        return mvcc.Get(start, end, limit=keys or _PAGE)
+    return Plan(None if keys else lambda: _kv.page(prefix, after), request,
                 lambda result: ([(record.key, record.value) for record in result], result.more),
                 flags=_structs.NO_COUNT)

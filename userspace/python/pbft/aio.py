@@ -142,9 +142,12 @@ class AsyncClient:
     async def list(self, prefix: Data = b"",
                    after: Data = b"") -> AsyncIterator[tuple[bytes, bytes]]:
         """Iterate over keys and values with `async for`: see Client.list."""
-        more = True
+        more, keys, ranged = True, 0, None
         while more:
-            records, more = await self._either(_fallback.page(prefix, after))
+            records, more = await self._either(_fallback.page(prefix, after, keys))
+            if more and ranged is None:
+                ranged = await self._drive(lambda owner: _fallback.runs_mvcc(owner, self.timeout))
+            keys = _fallback.page_keys(records) if ranged else 0
             for record in records:
                 yield record
             if records:

@@ -136,9 +136,12 @@ class Client:
 
         Records are fetched page by page, so concurrent writes may or may not be included.
         """
-        more = True
+        more, keys, ranged = True, 0, None
         while more:
-            records, more = self._either(_fallback.page(prefix, after))
+            records, more = self._either(_fallback.page(prefix, after, keys))
+            if more and ranged is None:
+                ranged = self._drive(lambda owner: _fallback.runs_mvcc(owner, self.timeout))
+            keys = _fallback.page_keys(records) if ranged else 0
             yield from records
             if records:
                 after = records[-1][0]

@@ -51,6 +51,8 @@ struct poll {
 	size_t omitted;		/* bytes of values left out, which the client fetches separately */
 	/* The reply was cut short by a limit, so the client should poll again at once. */
 	bool more;
+	bool sparse;		/* see MVCC_SPARSE */
+	bool full, reducible;	/* an event has not fit; a sparse reply would omit a value */
 
 	const struct mvcc_deletion *deletion;	/* the next one whose keys the poll has to list */
 	/* The cursor, unless @until is 0: list the keys of @rest that were deleted from @end to there. */
@@ -107,16 +109,18 @@ static int add_event(struct mvcc *m, struct poll *p, const struct mvcc_event *e)
 	const size_t size = 2 * MVCC_VERSION_SIZE + 1 + e->key.len, space = m->out->cap - m->out->len;
 	struct mvcc_event prev = { 0 };
 	bool values;
+	u32 bytes;
 	int err = with_prev ? mvcc_event(m, e->prev, &prev) : 0;
 
 	if (err)
 		return err == -ENOENT ? mvcc_damaged(m) : err;
-	values = size + e->v.vlen + prev.v.vlen <= space;
-	if (p->found && (size > space || (!values && e->v.vlen + prev.v.vlen <= MVCC_PIECE)))
+	bytes = e->v.vlen + prev.v.vlen;
+	values = size + bytes <= space && (!p->sparse || bytes <= MVCC_INLINE);
+	p->reducible |= bytes > MVCC_INLINE;
+	p->full = p->found && (size > space || (!values && bytes <= (p->sparse ? MVCC_INLINE : MVCC_PIECE)));
+	if (p->full || (p->omitted >= OMITTED_MAX && !e->v.pos.index))
 		return 0;
-	if (p->omitted >= OMITTED_MAX && !e->v.pos.index)
-		return 0;
-	p->omitted += values ? 0 : e->v.vlen + prev.v.vlen;
+	p->omitted += values ? 0 : bytes;
 	err = mvcc_write_version(m, e->key, &e->v, values);
 	mvcc_put(m->out, with_prev, 1);
 	if (!err && with_prev)
@@ -212,6 +216,8 @@ static int list_deleted(struct mvcc *m, struct poll *p)
 static int scan_events(struct mvcc *m, struct poll *p)
 {
 	struct mvcc_pos due_end = { 0 };	/* first event after p->revision and p->batch */
+	struct mvcc_pos whole = { 0 };		/* up to here, @whole_len bytes have whole revisions */
+	size_t whole_len = 0;
 	struct pbft_pairs pairs;
 	struct mvcc_event e;
 	struct mvcc_key k;
@@ -230,6 +236,10 @@ static int scan_events(struct mvcc *m, struct poll *p)
 		if (due_end.rev && (p->flags & MVCC_NO_WAIT || (p->found && e.batch != last_batch))) {
 			p->end = e.v.pos;
 			break;
+		}
+		if (p->found && !e.v.pos.index) {
+			whole = e.v.pos;
+			whole_len = m->out->len;
 		}
 		if (!m->budget) {
 			ret = 0;
@@ -252,6 +262,11 @@ static int scan_events(struct mvcc *m, struct poll *p)
 		m->budget -= MVCC_STEP;
 	}
 	pbft_pairs_end(&pairs);
+	/* The client would need a round trip for the rest of a revision, before it could deliver any. */
+	if (m->sparse && p->full && whole.rev) {
+		p->end = whole;
+		m->out->len = whole_len;
+	}
 	if (!p->found && !p->until && due_end.rev)
 		p->end = due_end;
 	return min(ret, 0);
@@ -416,6 +431,31 @@ static bool decode_poll(const struct mvcc *m, struct mvcc_reader *r, struct poll
 	return mvcc_get_done(r) && p->from.rev && !(p->flags & ~known);
 }
 
+static int write_events(struct mvcc *m, struct poll *p)
+{
+	const struct mvcc_range rest = p->rest;
+	const u32 until = p->until, budget = m->budget;
+	const size_t start = m->out->len;
+	int ret = p->until ? 0 : fill_page(m, p);
+
+	if (!ret && p->until)
+		ret = list_deleted(m, p);
+	mvcc_count_work(m, p->sparse ? budget - m->budget : MVCC_PAGE_WORK - m->budget);
+	if (ret || p->sparse || !(m->sparse && p->full && p->reducible))
+		return ret;
+	m->out->len = start;
+	m->budget = budget;
+	p->until = until;
+	p->rest = rest;
+	p->end = p->from;
+	p->omitted = 0;
+	p->found = false;
+	p->more = false;
+	p->full = false;
+	p->sparse = true;
+	return write_events(m, p);
+}
+
 int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 {
 	const size_t start = m->out->len;
@@ -441,9 +481,7 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 	if (ret)
 		return ret;
 	m->out->len += p.flags & MVCC_WITNESS ? 21 : 13;
-	ret = p.until ? 0 : fill_page(m, &p);
-	if (!ret && p.until)
-		ret = list_deleted(m, &p);
+	ret = write_events(m, &p);
 	mvcc_patch(m->out, start, p.end.rev, 8);
 	mvcc_patch(m->out, start + 8, p.end.index, 4);
 	mvcc_patch(m->out, start + 12, p.more, 1);
@@ -451,7 +489,6 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 		ret = mvcc_fingerprint(m, p.end.rev - !p.end.index, &fingerprint);
 		mvcc_patch(m->out, start + 13, fingerprint, 8);
 	}
-	mvcc_count_work(m, MVCC_PAGE_WORK - m->budget);
 	/* Renew an old witness at once. By it the client notices if all replicas lose what it has seen. */
 	if (fingerprint && p.witness < p.from.rev - 1)
 		return ret;

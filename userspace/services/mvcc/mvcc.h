@@ -95,6 +95,7 @@ struct mvcc {
 	struct pbft_kv_writer *out;
 	u32 version;		/* the cluster version whose rules apply */
 	u32 key_max;		/* the longest key that this operation can name */
+	bool sparse;		/* its opcode has MVCC_SPARSE */
 	struct mvcc_meta meta;
 	bool meta_changed;
 	u64 restored;		/* how often the state has been restored from a snapshot */
@@ -555,6 +556,7 @@ struct mvcc_operation {
 		MVCC_COST_PAGE,		/* it stops scanning when m->budget is used up */
 		MVCC_COST_CHARGED,	/* it may also call mvcc_charge_work(), which can refuse it */
 	} cost;
+	u32 since;	/* before this cluster version, the operation is MALFORMED */
 };
 
 #define MVCC_OPCODES	32
@@ -562,7 +564,7 @@ extern const struct mvcc_operation mvcc_operations[MVCC_OPCODES];
 
 mvcc_handler mvcc_op_requests, mvcc_op_upload, mvcc_op_commit, mvcc_op_page, mvcc_op_value,
 	     mvcc_op_events, mvcc_op_compact, mvcc_op_grant, mvcc_op_renew, mvcc_op_revoke,
-	     mvcc_op_lease, mvcc_op_leases, mvcc_op_status;
+	     mvcc_op_lease, mvcc_op_leases, mvcc_op_status, mvcc_op_values, mvcc_op_watch;
 
 int mvcc_execute(const struct pbft_service_ops *s, struct pbft_op *op);
 /* Execute an operation of the plain key-value store (kv.c). Return 0 or -errno. */

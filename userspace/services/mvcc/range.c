@@ -41,6 +41,8 @@ struct page {
 	size_t end;		/* offset in the result up to which versions may be written */
 	u32 counted, listed;
 	struct mvcc_walk *walk;
+	bool sparse;
+	bool full, reducible;	/* a key has not fit; a sparse page would omit a value */
 };
 
 /* Add @key to the page of results. Return 1, 0 if it belongs to the next page, or -errno. */
@@ -60,9 +62,11 @@ static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct
 	if (err || !v->version)
 		return err ?: 1;
 	if (!(p->q->flags & PBFT_MVCC_COUNT_ONLY) && (!p->q->limit || p->listed < p->q->limit)) {
-		if (with_value && size + v->vlen > space && v->vlen > SMALL_VALUE)
+		if (p->sparse ? v->vlen > MVCC_INLINE : size + v->vlen > space && v->vlen > SMALL_VALUE)
 			with_value = false;
-		if (size + (with_value ? v->vlen : 0) > space)
+		p->reducible |= with_value && v->vlen > MVCC_INLINE;
+		p->full = size + (with_value ? v->vlen : 0) > space;
+		if (p->full)
 			return 0;
 		err = mvcc_write_version(m, key, v, with_value);
 		p->listed++;
@@ -73,14 +77,14 @@ static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct
 	return err ?: 1;
 }
 
-int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
+static int write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve, bool sparse)
 {
 	const size_t start = m->out->len;
 	/* Leave room for the key at which the next page starts. */
 	const bool long_keys = mvcc_has(m, LONG_KEYS) && q->range.end.len;
 	const size_t tail = 4 + (long_keys ? PBFT_MVCC_LONG_KEY_MAX : m->key_max);
 	struct mvcc_walk walk;
-	struct page p = { .q = q, .end = m->out->cap - reserve - tail, .walk = &walk };
+	struct page p = { .q = q, .end = m->out->cap - reserve - tail, .walk = &walk, .sparse = sparse };
 	const u32 budget = m->budget;
 	struct mvcc_version v;
 	struct pbft_slice key;
@@ -105,7 +109,16 @@ int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
 	mvcc_patch(m->out, start + 1, p.counted, 4);
 	mvcc_patch(m->out, start + 5, p.listed, 4);
 	mvcc_count_work(m, budget - m->budget + p.listed * MVCC_SEEK);
-	return min(more, 0) ?: min(ret, 0);
+	if (more < 0 || ret < 0 || !(m->sparse && p.full && p.reducible))
+		return min(more, 0) ?: min(ret, 0);
+	m->out->len = start;
+	m->budget = budget;
+	return write_page(m, q, reserve, true);
+}
+
+int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
+{
+	return write_page(m, q, reserve, false);
 }
 
 /*
@@ -138,13 +151,9 @@ int mvcc_op_page(struct mvcc *m, struct mvcc_reader *r)
 }
 
 /* An event that the client may not read looks like one that does not exist: return -ENOENT. */
-static int check_readable(struct mvcc *m, struct mvcc_pos pos)
+static int readable_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 {
-	struct mvcc_event e;
-
-	if (!m->op->role)
-		return 0;
-	return mvcc_event(m, pos, &e) ?: mvcc_may_key(m, PBFT_ACCESS_READ, e.key) ? 0 : -ENOENT;
+	return mvcc_event(m, pos, e) ?: mvcc_may_key(m, PBFT_ACCESS_READ, e->key) ? 0 : -ENOENT;
 }
 
 int mvcc_op_value(struct mvcc *m, struct mvcc_reader *r)
@@ -152,13 +161,56 @@ int mvcc_op_value(struct mvcc *m, struct mvcc_reader *r)
 	const struct mvcc_pos pos = mvcc_get_pos(r);
 	const u32 number = mvcc_get(r, 1);
 	struct pbft_slice piece;
+	struct mvcc_event e;
 	int ret;
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
-	ret = check_reached(m, (struct mvcc_pos){ pos.rev, 1 }) ?: check_readable(m, pos) ?:
-	      mvcc_piece(m, pos, number, &piece);
+	ret = check_reached(m, (struct mvcc_pos){ pos.rev, 1 }) ?:
+	      (m->op->role ? readable_event(m, pos, &e) : 0) ?: mvcc_piece(m, pos, number, &piece);
 	if (!ret)
 		mvcc_put_bytes(m->out, piece.data, piece.len);
+	return ret == -ENOENT ? PBFT_MVCC_COMPACTED : ret;
+}
+
+/* Append the value at @pos from @offset on, until the result reaches @end. Return 0 or -errno. */
+static int write_part(struct mvcc *m, struct mvcc_pos pos, u32 offset, size_t end)
+{
+	struct mvcc_event e;
+	int err = readable_event(m, pos, &e);
+
+	mvcc_count_work(m, MVCC_SEEK);
+	while (!err && offset < e.v.vlen && m->out->len < end) {
+		const u32 skip = offset % MVCC_PIECE;
+		struct pbft_slice piece = e.piece;
+
+		if (offset >= piece.len)
+			err = mvcc_piece(m, pos, offset / MVCC_PIECE, &piece);
+		if (err || piece.len <= skip)
+			return err ?: mvcc_damaged(m);
+		piece.len = min(piece.len - skip, end - m->out->len);
+		mvcc_put_bytes(m->out, (const u8 *)piece.data + skip, piece.len);
+		offset += piece.len;
+	}
+	return err;
+}
+
+int mvcc_op_values(struct mvcc *m, struct mvcc_reader *r)
+{
+	const size_t start = m->out->len;
+	u32 offset = mvcc_get(r, 4);
+	const u32 len = mvcc_get(r, 4);
+	int ret = 0;
+
+	if (r->bad || len > MVCC_PIECE || !r->left || r->left % 12 || r->left / 12 > MVCC_VALUES_MAX)
+		return PBFT_MVCC_MALFORMED;
+	for (; !ret && r->left; offset = 0) {
+		const struct mvcc_pos pos = mvcc_get_pos(r);
+
+		ret = check_reached(m, (struct mvcc_pos){ pos.rev, 1 }) ?:
+		      write_part(m, pos, offset, start + len);
+	}
+	if (ret)
+		m->out->len = start;
 	return ret == -ENOENT ? PBFT_MVCC_COMPACTED : ret;
 }

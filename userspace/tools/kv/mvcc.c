@@ -6,7 +6,7 @@
 #include "lib/util/escape.h"
 #include "mvcc.h"
 
-#define PAGE_KEYS	256
+#define PAGE_KEYS	16384
 #define PAGE_BYTES	(32 << 20)
 
 const char *mvcc_error_text(struct tool *t, int err)
@@ -232,20 +232,6 @@ int mvcc_del(struct tool *t, char *key)
 
 /* ---- ranges ------------------------------------------------------------------------------- */
 
-/* Read the next page of a range. Where values are large, pages have fewer keys. */
-static int read_page(struct tool *t, struct pbft_mvcc_request *rq, struct pbft_mvcc_response **res)
-{
-	const bool shown = waiting(t);
-	int err;
-
-	pbft_mvcc_set_memory_limit(t->mvcc, PAGE_BYTES);
-	while ((err = pbft_mvcc_call(t->mvcc, rq, t->timeout, res)) == -EFBIG && rq->limit > 1)
-		rq->limit /= 2;
-	rq->limit += rq->limit < PAGE_KEYS;
-	waited(shown);
-	return mvcc_exit_status(t, err);
-}
-
 /* Call @fn for each key in the range of @rq. The keys are read in pages, all at one revision. */
 static int visit_range(struct tool *t, struct pbft_mvcc_request rq,
 		       void (*fn)(void *arg, const struct pbft_mvcc_kv *kv), void *arg)
@@ -255,9 +241,11 @@ static int visit_range(struct tool *t, struct pbft_mvcc_request rq,
 
 	rq.flags |= PBFT_MVCC_NO_COUNT;
 	rq.limit = PAGE_KEYS;
+	/* Where values are large, this gives pages fewer keys. */
+	pbft_mvcc_set_memory_limit(t->mvcc, PAGE_BYTES);
 	do {
 		previous = res;
-		ret = read_page(t, &rq, &res);
+		ret = mvcc_request(t, &rq, &res);
 		pbft_mvcc_response_free(previous);
 		if (ret)
 			return ret;

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Repeats an unordered read whose replies are lost or late (Documentation/internals/transfers.rst).
+ * Ordering it would not help, because that needs the same replicas and the same links.
+ *
+ * A read has two timers. Until a quorum agrees, it is repeated to the replicas whose reply is missing.
+ * The other timer waits for the one replica that sends the full result, the replier. That is asked
+ * again while its fragments add up, and is replaced otherwise. Each kind of repetition has a bound,
+ * after which the read is ordered after all.
+ */
+#include "client_priv.h"
+
+#define REPEATS_MAX	16
+/* The timeout doubles with each of these repetitions, so together they last about one Timeout. */
+#define UNANSWERED_MAX	4
+#define REPLIER_MAX	8	/* repetitions with one replier, which also has only one Timeout */
+/* A result may come this much later than the quorum's digests, or one round trip if that is more. */
+#define BODY_WAIT	(30 * NSEC_PER_MSEC)
+#define FRAGMENT_WAIT	(10 * NSEC_PER_MSEC)	/* the least pause that ends a burst of fragments */
+/* Random loss takes one or two fragments of a burst. A queue that overflows takes more. */
+#define BURST_LOSS	3
+/* How long small reads are ordered after one has found no quorum in all its repetitions. */
+#define TIMED_OUT_NS	(5 * NSEC_PER_SEC)
+
+u64 pbft_read_timeout(const struct pbft_client *c)
+{
+	return max(2 * read_round_trip(c), c->cluster->cfg.t_base / 32);
+}
+
+static void transmit(struct pbft_client *c, struct slot *s, u64 to, u64 now)
+{
+	if (to & BIT_ULL(s->replier)) {
+		s->last_sent = now;
+		s->resend_early_at = 0;
+		s->read.fragments_since = 0;
+	}
+	pbft_client_transmit_read(c, s, to);
+	s->resend_at = now + min(pbft_read_timeout(c) << s->read.unanswered, c->cluster->cfg.t_base);
+}
+
+static void begin_round(struct pbft_client *c, struct slot *s, u64 to, u64 repliers, u64 now)
+{
+	memset(s->votes, 0, c->n * sizeof(*s->votes));
+	if (s->reasm)
+		pbft_reasm_free(s->reasm);
+	s->asked = 0;
+	s->read.asked_replier = 0;
+	s->read.agreed_at = 0;
+	pbft_client_set_replier(c, s, pbft_read_repliers(c, repliers, now), now);
+	transmit(c, s, to, now);
+}
+
+void pbft_read_begin(struct pbft_client *c, struct slot *s, u64 to, u64 now)
+{
+	begin_round(c, s, to, to, now);
+}
+
+bool pbft_read_ask_others(struct pbft_client *c, struct slot *s, u64 now)
+{
+	if (s->asked == all_replicas(c))
+		return false;
+	c->read_quorum = 0;
+	transmit(c, s, all_replicas(c) & ~s->asked, now);
+	return true;
+}
+
+static bool may_repeat(struct pbft_client *c, struct slot *s, u64 now)
+{
+	if (s->read.repeats == REPEATS_MAX)
+		return false;
+	s->read.repeats++;
+	c->stats.retransmits++;
+	if (is_bulk(c, s))
+		c->bulk.repeat_at = now + read_round_trip(c) * PBFT_OP_MAX / c->bulk.bytes;
+	return true;
+}
+
+/* Ask all replicas anew, because the new replier's result may be newer than the others' digests. */
+static bool start_over(struct pbft_client *c, struct slot *s, const struct read_tally *t, u64 now)
+{
+	if (!may_repeat(c, s, now))
+		return false;
+	begin_round(c, s, all_replicas(c), t->agreeing & ~BIT_ULL(s->replier) ?: all_replicas(c), now);
+	return true;
+}
+
+/* Start over only once, because a result that changes all the time has to be ordered. */
+static bool settle_dispute(struct pbft_client *c, struct slot *s, const struct read_tally *t, u64 now)
+{
+	if (s->read.disputed)
+		return false;
+	s->read.disputed = true;
+	return start_over(c, s, t, now);
+}
+
+/* Replies to a bulk read differ only while a replica lags, and repeated ones by their age. */
+bool pbft_read_disputed(struct pbft_client *c, struct slot *s, const struct read_tally *t, u64 now)
+{
+	return (is_bulk(c, s) || s->read.repeats) && settle_dispute(c, s, t, now);
+}
+
+/* ---- the full result ------------------------------------------------------------------ */
+
+static u64 body_wait(const struct pbft_client *c)
+{
+	return max_t(u64, read_round_trip(c), BODY_WAIT);
+}
+
+static bool has_begun(const struct slot *s)
+{
+	return s->read.fragments_since || s->read.asked_replier;
+}
+
+static bool is_body_due(const struct slot *s, u64 now)
+{
+	return s->resend_early_at && now >= s->resend_early_at;
+}
+
+static u64 due_since(const struct slot *s)
+{
+	return s->read.agreed_at ?: s->read.fragments_since ?: s->last_sent;
+}
+
+static void blame_replier(struct pbft_client *c, const struct slot *s, u64 now)
+{
+	pbft_read_judge_replier(c, s->replier, now - due_since(s) + 2 * read_round_trip(c));
+	c->peers[s->replier].avoid_until = now + AVOID_NS;
+}
+
+/* Is the replier's result all that the read lacks? */
+static bool needs_replier(const struct pbft_client *c, const struct slot *s, const struct read_tally *t)
+{
+	return t->agreed || (t->missing & BIT_ULL(s->replier) && has_begun(s) &&
+			     pbft_is_quorum(&c->voters, t->agreeing | BIT_ULL(s->replier)));
+}
+
+bool pbft_read_await_body(struct pbft_client *c, struct slot *s, const struct read_tally *t, u64 now)
+{
+	if (t->agreed && BIT_ULL(s->replier) & (t->differing | t->refusing)) {
+		blame_replier(c, s, now);
+		return settle_dispute(c, s, t, now);
+	}
+	if (!needs_replier(c, s, t))
+		s->resend_early_at = s->votes[s->replier].given ? 0 : s->resend_early_at;
+	else if (!s->resend_early_at)
+		s->resend_early_at = now + (s->read.fragments_since ? 0 : body_wait(c));
+	return true;
+}
+
+/*
+ * On a slow link a burst takes long, and so may its pauses. A faulty replier can use that for half of
+ * Timeout, but then counts as slow, and is no longer waited for.
+ */
+void pbft_read_fragment_arrived(struct pbft_client *c, struct slot *s, u32 count, u64 now)
+{
+	struct read_progress *p = &s->read;
+	const u64 most = c->slow_repliers & BIT_ULL(s->replier) ? body_wait(c) :
+								  c->cluster->cfg.t_base / 2;
+	u64 pause;
+
+	if (!p->fragments_since) {
+		p->fragments_since = now;
+		p->fragments_missing = count;
+	}
+	c->flowing_at = now;
+	c->flowing_sent = s->last_sent;
+	p->fragments_missing -= !!p->fragments_missing;
+	pause = max_t(u64, (read_round_trip(c) + now - p->fragments_since) / 2, FRAGMENT_WAIT);
+	s->resend_early_at = min(now + pause, p->fragments_since + most);
+}
+
+static bool body_overdue(struct pbft_client *c, struct slot *s, const struct read_tally *t, u64 now)
+{
+	const struct read_progress *p = &s->read;
+	const bool adds_up = has_begun(s) && p->asked_replier < REPLIER_MAX &&
+			     !(c->slow_repliers & BIT_ULL(s->replier)) &&
+			     now < due_since(s) + c->cluster->cfg.t_base;
+
+	/* Stray fragments of a faulty replier must not use up the repetitions. */
+	if (!needs_replier(c, s, t)) {
+		s->resend_early_at = 0;
+		return true;
+	}
+	if (!p->fragments_since || p->fragments_missing >= BURST_LOSS)
+		pbft_read_lost(c, s, BIT_ULL(s->replier), now);
+	if (!adds_up) {
+		blame_replier(c, s, now);
+		return start_over(c, s, t, now);
+	}
+	if (!may_repeat(c, s, now))
+		return false;
+	s->read.asked_replier++;
+	transmit(c, s, BIT_ULL(s->replier), now);
+	s->resend_early_at = now + read_round_trip(c) + body_wait(c);
+	return true;
+}
+
+/* ---- the quorum ------------------------------------------------------------------------- */
+
+/*
+ * Give up on the missing replies. If the others differ, then later such reads need not wait for them.
+ * If no quorum answers at all, it may still execute ordered requests. A silent replica may be the
+ * primary, so those go to all replicas at once.
+ */
+static void give_up(struct pbft_client *c, const struct slot *s, const struct read_tally *t, u64 now)
+{
+	if (s->waits || is_bulk(c, s))
+		return;
+	c->overdue = true;
+	for (u32 i = 0; t->differing && i < c->n; i++)
+		if (t->missing & BIT_ULL(i))
+			c->peers[i].absent_until = now + TIMED_OUT_NS;
+	if (!t->differing)
+		c->order_until = now + TIMED_OUT_NS;
+}
+
+static u64 heard_since(const struct pbft_client *c, u64 time)
+{
+	u64 who = 0;
+
+	for (u32 i = 0; i < c->n; i++)
+		who |= (u64)(c->peers[i].seen_at > time) << i;
+	return who;
+}
+
+/* Where a replica has dissented, the missing ones are needed, and ordering would need no more. */
+static bool quorum_overdue(struct pbft_client *c, struct slot *s, const struct read_tally *t, u64 now)
+{
+	const u32 most = (t->differing | t->refusing) && !is_bulk(c, s) ? 1 : UNANSWERED_MAX;
+	const u64 active = t->missing & ~c->slow_repliers & heard_since(c, s->last_sent);
+
+	if (pbft_read_ask_others(c, s, now))
+		return true;
+	if (s->read.unanswered >= most || !may_repeat(c, s, now)) {
+		give_up(c, s, t, now);
+		return false;
+	}
+	/* One timeout may be a pause of the replicas, unless they have answered later reads. */
+	if (s->read.unanswered++)
+		pbft_read_lost(c, s, BIT_ULL(s->replier), now);
+	else if (c->flowing_sent > s->last_sent && pbft_has_honest(&c->voters, active))
+		pbft_read_lost(c, s, active, now);
+	/* A replica may have lost our address in a restart. */
+	if (now >= c->hello_first_sent + pbft_read_timeout(c))
+		pbft_client_hello(c, all_replicas(c));
+	pbft_client_query_health(c, s, now);
+	/* A replier that has sent nothing at all for a whole timeout would only cost a second wait. */
+	if (t->agreeing && !(heard_since(c, s->last_sent) & BIT_ULL(s->replier)) && !is_bulk(c, s)) {
+		begin_round(c, s, all_replicas(c), t->agreeing, now);
+		return true;
+	}
+	/* A replier that has begun to send is asked later, because its burst may crowd the digests out. */
+	transmit(c, s, t->missing & ~((u64)has_begun(s) << s->replier), now);
+	return true;
+}
+
+/*
+ * Return the earliest time to repeat a read. Its replies are not lost but queued while those of a read
+ * that was sent no later still arrive. And repetitions must not exceed the window either.
+ */
+static u64 earliest_repeat(const struct pbft_client *c, const struct slot *s, u64 now)
+{
+	const bool burst_ended = s->read.fragments_since && is_body_due(s, now);
+	const u64 at = is_bulk(c, s) ? c->bulk.repeat_at : 0;
+
+	if (burst_ended || c->flowing_sent > s->last_sent)
+		return at;
+	return max(at, c->flowing_at + FRAGMENT_WAIT);
+}
+
+bool pbft_read_overdue(struct pbft_client *c, struct slot *s, u64 now)
+{
+	const u64 earliest = earliest_repeat(c, s, now);
+	struct read_tally t;
+
+	/* The replies may be in the socket, behind those of a large transfer. */
+	if (!c->transport->rx_drained && now < slot_resend_due(s) + pbft_read_timeout(c))
+		return true;
+	if (now < earliest) {
+		s->resend_at = max(s->resend_at, earliest);
+		s->resend_early_at = s->resend_early_at ? max(s->resend_early_at, earliest) : 0;
+		return true;
+	}
+	pbft_client_expire_votes(c, s, now);
+	t = pbft_read_tally(c, s);
+	if (is_body_due(s, now))
+		return body_overdue(c, s, &t, now);
+	if (!needs_replier(c, s, &t) || !s->resend_early_at)
+		return quorum_overdue(c, s, &t, now);
+	pbft_read_ask_others(c, s, now);
+	s->resend_at = now + c->cluster->cfg.t_base;
+	return true;
+}
