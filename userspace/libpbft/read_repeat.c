@@ -244,11 +244,6 @@ static bool quorum_overdue(struct pbft_client *c, struct slot *s, const struct r
 	if (now >= c->hello_first_sent + pbft_read_timeout(c))
 		pbft_client_hello(c, all_replicas(c));
 	pbft_client_query_health(c, s, now);
-	/* A replier that has sent nothing at all for a whole timeout would only cost a second wait. */
-	if (t->agreeing && !(heard_since(c, s->last_sent) & BIT_ULL(s->replier)) && !is_bulk(c, s)) {
-		begin_round(c, s, all_replicas(c), t->agreeing, now);
-		return true;
-	}
 	/* A replier that has begun to send is asked later, because its burst may crowd the digests out. */
 	transmit(c, s, t->missing & ~((u64)has_begun(s) << s->replier), now);
 	return true;

@@ -329,6 +329,12 @@ static void test_lost_results(void)
 	finish();
 }
 
+static void read_done(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	outstanding--;
+	wrong += err || status || len != 1 || *(const char *)result != 'a';
+}
+
 /* In a rolling restart, one replica has just lost the client's address when the primary leaves. */
 static void test_read_in_rolling_restart(void)
 {
@@ -343,7 +349,7 @@ static void test_read_in_rolling_restart(void)
 	fk.r[3].client_len = 0;
 	/* Only replica 2 reports the new view in time, which does not convince the client. */
 	fk.r[1].lose_datagrams = 1;
-	if (pbft_client_read(client, operation, operation_len, 0, op_done, NULL))
+	if (pbft_client_read(client, operation, operation_len, 0, read_done, NULL))
 		abort();
 	outstanding = 1;
 	ok(completes_within(T_BASE / 16),
