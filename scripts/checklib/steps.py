@@ -25,7 +25,7 @@ EVERYTHING = ""
 UNITS = r"selftests/(unit/[^/]+|members|mvcc|redis)/test-"
 # No test runs these benchmarks.
 BENCHMARKS = (r"selftests/(etcd|mvcc)/(lib-)?bench.*\.sh$|selftests/bench/"
-              r"(README|fault|keys|rounds|run|snapshot|storage|sustained|targets|wan_link)")
+              r"(README|distance|fault|keys|rounds|run|snapshot|storage|sustained|targets)")
 SPECIAL = (r"selftests/(containers|coverage|model|mutants|sanitizers|soak|tracing)/(?!build\.mk)|"
            rf"selftests/(user|kselftest)/[^/]+/[^/]+\.sh$|{UNITS}|{BENCHMARKS}|"
            r"selftests/released/.*\.sh$|"
@@ -318,7 +318,7 @@ STEPS = [
          CODE + "|selftests/soak/"),
     Step("soak-delay", ALL, "the soak with a delay of 10 ms between all machines",
          each(Test("soak-delay", ["sh", "-c", make("soak DELAY_MS=10")], exclusive=True)), "all",
-         "check etcd archives", CODE + "|selftests/soak/|selftests/bench/wan_link"),
+         "check etcd archives", CODE + "|selftests/soak/"),
     Step("upgrade", ALL, "four VMs upgrade from the first release",
          each(one("upgrade", make("check-upgrade"), vm=True)),
          inputs=CODE + "|scripts/upgrade"),

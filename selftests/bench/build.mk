@@ -10,6 +10,15 @@ bench-norep-src = $(bench)/norep.c $(bench)/result.c userspace/tools/bench/hist.
 bench-spin-src = $(bench)/spin.c $(bench)/result.c userspace/tools/bench/hist.c
 bench-checkpoint-src = $(bench)/checkpoint.c
 bench-fill-src = $(bench)/fill.c
+progs += wan-link
+wan-link-src = $(bench)/wan-link.c
+
+.PHONY: bench-distance
+## bench-distance: compare lists and watches with etcd's over a long link; ARGS goes to distance.py
+bench-distance:
+	scripts/deps.sh build etcd peers
+	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-etcd wan-link)
+	B=$(B) $(bench)/distance.py $(ARGS)
 
 .PHONY: bench-keys
 ## bench-keys: measure a put with a thousand to ten million keys; ARGS goes to keys.py
@@ -48,7 +57,8 @@ bench-machines:
 ## bench-targets: measure the manual's figures (40 minutes); PARTS names some of targets.py
 bench-targets:
 	scripts/deps.sh build bench peers etcd
-	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-etcd bench-fill)
+	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-etcd bench-fill \
+		wan-link)
 	B=$(B) $(if $(PARTS),$(bench)/targets.py $(PARTS),$(bench)/targets.sh)
 
 bench: $(if $(BENCH_QUICK),,bench-targets)

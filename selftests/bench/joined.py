@@ -34,6 +34,7 @@ class Joined(Servers):
         self.daemon: Callable[[int], Path] = lambda i: programs / "pbftd"
         self.options: Callable[[int], list[str]] = lambda i: []
         self.environment: Callable[[int], dict[str, str]] = lambda i: {}
+        self.enter: Sequence[str] = ()      # a command that runs the daemons, such as nsenter
         self._commands: dict[int, list[str]] = {}
         self.pbftctl("init", *map(self.machine, range(4)), *init)
         shutil.copy(self.dir / "cluster/client.key", self.key(FIRST_CLIENT))
@@ -68,7 +69,7 @@ class Joined(Servers):
         words = self._commands[i]
         if self._retain:
             words[words.index("--retain") + 1] = self._retain
-        self.spawn(f"log-{i}", self.daemon(i), *words, *self.options(i),
+        self.spawn(f"log-{i}", *self.enter, self.daemon(i), *words, *self.options(i),
                    env={**os.environ, **self.environment(i)})
 
     def start_all(self) -> None:
@@ -79,7 +80,8 @@ class Joined(Servers):
             self.wait_logged(f"log-{i}", "cluster version is now")
 
     def start_gateway(self, environment: "dict[str, str] | None" = None) -> None:
-        self.pbftctl("join", "cluster/clients.bundle", "--dir", "app")
+        if "gateway" not in self.processes:
+            self.pbftctl("join", "cluster/clients.bundle", "--dir", "app")
         self.spawn("gateway", self.programs / "pbft-etcd", "-c", self.dir / "app/cluster.conf",
                    "-k", self.dir / "app/client.key", "-l", self.endpoint,
                    env={**os.environ, **(environment or {})})

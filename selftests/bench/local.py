@@ -157,15 +157,15 @@ class Replicas(Servers):
 class Peer(Servers):
     """Another system, driven by a program such as ETCD; benchlib/peers.py has its interface."""
 
-    def __init__(self, stack: ExitStack, parent: Path, program: Path, retain: str = "0") -> None:
+    def __init__(self, stack: ExitStack, parent: Path, program: Path, retain: str = "0",
+                 host: str = "127.0.0.1", enter: Sequence[str] = ()) -> None:
         super().__init__(stack, parent)
         self.program, self.name = program, run([program, "name"]).strip()
         ports = free_ports(8, socket.SOCK_STREAM)
         self.env = {**os.environ, "PEER_DIR": str(self.dir), "PEER_RETAIN": retain,
-                    "PEER_NODES": " ".join(f"127.0.0.1:{ports[i]}:{ports[i + 4]}"
-                                           for i in range(4))}
+                    "PEER_NODES": " ".join(f"{host}:{ports[i]}:{ports[i + 4]}" for i in range(4))}
         for i in range(4):
-            self.spawn(f"log-{i}", program, "serve", i, env=self.env)
+            self.spawn(f"log-{i}", *enter, program, "serve", i, env=self.env)
         self.wait_for("log-0", lambda: not subprocess.run(
             [program, "ready"], env=self.env, capture_output=True, timeout=LIMIT).returncode)
 

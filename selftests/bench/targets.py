@@ -17,7 +17,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import storage
-from local import BUILD, ETCD, HERE, MEMORY, Failed, Peer, Replicas, Result, run
+from local import BUILD, ETCD, MEMORY, Failed, Peer, Replicas, Result, run
 from rounds import ROUNDS, TIMES, in_turns, row, table
 from sustained import grpc, on_etcd, on_replicas, put_request, puts, rates
 
@@ -126,7 +126,7 @@ def wan() -> Iterator[str]:
     run(["ip", "link", "set", "lo", "up"])
     with ExitStack() as stack:
         cluster = Replicas(stack, MEMORY, [*PLAIN, *SIZES], host="10.8.0.2")
-        cluster.spawn("link", HERE / "wan_link.py", ROUND_TRIP_MS / 2, LOSS_PERCENT)
+        cluster.spawn("link", BUILD / "bin/wan-link", "mirror", ROUND_TRIP_MS / 2, LOSS_PERCENT, 1)
         cluster.wait_logged("link", "seed")
         cluster.start(lambda i: [*cluster.store(i), "--listen", f"10.8.0.1:{cluster.ports[i]}"])
         result = cluster.load("put", 64, TIMES[0], WAN_SECONDS)

@@ -6,7 +6,7 @@ heap.so-src = selftests/soak/heap.c
 heap.so-lib = -shared -fno-sanitize=all
 selftests/soak/heap-cflags = -fPIC -fno-sanitize=all
 
-soak-progs = $(addprefix $(B)/bin/,pbftctl pbftd pbft-etcd heap.so)
+soak-progs = $(addprefix $(B)/bin/,pbftctl pbftd pbft-etcd heap.so wan-link)
 SOAK_MB ?= 1000
 
 .PHONY: soak soak-kernel

@@ -44,7 +44,7 @@ FREED_WITHIN = 30       # seconds, because the kernel defers some of that work
 SAMPLE_EVERY, PRINT_EVERY = 3, 30       # seconds
 # Emulated machines are slow, and their journals are in memory.
 SLOW = ["--set=Timeout=4s", "--set=Window=32", "--set=CheckpointInterval=16"]
-# A program that listens on NEAR is reached as FAR, over the link of wan_link.py.
+# A program that listens on NEAR is reached as FAR, over the link of wan-link.c.
 NEAR, FAR = "10.8.0.1", "10.8.0.2"
 
 
@@ -341,7 +341,7 @@ class Soak:
     def run(self) -> None:
         cluster, options, before = self.cluster, self.options, kernel_memory()
         if options.delay:
-            cluster.spawn("link", HERE.parent / "bench/wan_link.py", options.delay, 0, options.seed)
+            cluster.spawn("link", BUILD / "bin/wan-link", "mirror", options.delay, 0, options.seed)
             cluster.wait_logged("link", "seed")
         cluster.start_all()
         cluster.start_gateway(counting_heap(self.heap_file("gateway")))
