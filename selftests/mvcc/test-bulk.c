@@ -182,6 +182,31 @@ static void test_short_pages(u32 version, u32 keys, u32 size)
 	direct_close();
 }
 
+/* The first values are in the pages, and fill the memory before the large ones are fetched. */
+static void test_short_pages_of_mixed_sizes(u32 small)
+{
+	struct pbft_slice from = { "k", 1 };
+	u32 listed = 0, pages = 0;
+	char last[64];
+
+	open_version(4);
+	fill('k', small, 4000);
+	fill('l', 12, 250000);
+	pbft_mvcc_set_memory_limit(direct.m, 8 << 20);
+	while (!CALL(PBFT_MVCC_RANGE, .key = from, .end = { "m", 1 }, .limit = 10000) && ++pages < 10) {
+		const struct pbft_slice key = direct_response->kvs[direct_response->n_kvs - 1].key;
+
+		listed += direct_response->n_kvs;
+		if (!direct_response->more)
+			break;
+		memcpy(last, key.data, key.len);
+		last[key.len] = 0;
+		from = (struct pbft_slice){ last, key.len + 1 };
+	}
+	ok(listed == small + 12, "large values after %u small ones are listed within the memory limit", small);
+	direct_close();
+}
+
 /* ---- leases ----------------------------------------------------------------------------- */
 
 static u64 for_leases(u32 type, u32 count)
@@ -340,6 +365,7 @@ int main(void)
 	test_short_pages(5, 60, 100000);
 	test_short_pages(5, 40000, 1);
 	test_short_pages(4, 1200, 4096);
+	test_short_pages_of_mixed_sizes(1600);
 	test_leases();
 	test_lagging_watch();
 	test_resumed_watches(5, 1, 16);

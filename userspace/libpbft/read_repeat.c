@@ -162,8 +162,11 @@ void pbft_read_fragment_arrived(struct pbft_client *c, struct slot *s, u32 count
 		p->fragments_since = now;
 		p->fragments_missing = count;
 	}
-	c->flowing_at = now;
-	c->flowing_sent = s->last_sent;
+	/* Other reads wait for this burst only while its sender would be judged for it. */
+	if (!s->waits && p->fragments_missing && now < p->fragments_since + most) {
+		c->flowing_at = now;
+		c->flowing_sent = s->last_sent;
+	}
 	p->fragments_missing -= !!p->fragments_missing;
 	pause = max_t(u64, (read_round_trip(c) + now - p->fragments_since) / 2, FRAGMENT_WAIT);
 	s->resend_early_at = min(now + pause, p->fragments_since + most);

@@ -17,7 +17,7 @@
 #define FAULTY		2
 #define STEP		(MS / 4)
 
-enum fault { NONE, SILENT, DIGESTS, FORGES, OMITS_ONE, OMITS_MANY, TRICKLES, LATE, ERRATIC, FAULTS };
+enum fault { NONE, SILENT, DIGESTS, FORGES, OMITS_ONE, OMITS_MANY, TRICKLES, LATE, ERRATIC, FAULTS, BABBLES };
 
 static const char *const fault_names[FAULTS] = {
 	[SILENT] = "is silent", [DIGESTS] = "sends only digests", [FORGES] = "forges results",
@@ -51,7 +51,7 @@ static struct link path;
 static struct list_head to_link, to_client;
 static struct outcome out;
 static u64 link_free_at, batch, small_sent_at;
-static u32 outstanding;
+static u32 outstanding, lost_once;
 static u8 result[PIECE];
 static unsigned int seed;
 
@@ -109,18 +109,19 @@ static void send_reply(u32 replica, u8 *msg, u32 len, enum fault fault, bool rep
 	u64 due = fake_now + path.round_trip + path.further[replica];
 
 	due += fault == LATE && count > 1 ? 25 * MS : fault == ERRATIC && batch % 256 > 32 ? 25 * MS : 0;
-	for (u32 i = 0; i < count; i++) {
+	for (u32 i = 0; i < (fault == BABBLES && count > 1 ? 1000 : count); i++) {
 		struct datagram *d;
 
 		if ((fault == OMITS_ONE && i == 1 && !repeated) || (fault == OMITS_MANY && i > 1))
 			continue;
 		d = malloc(sizeof(*d));
-		*d = (struct datagram){ .due = due + (fault == TRICKLES) * i * 9 * MS, replica, len };
+		*d = (struct datagram){ .due = due + (fault == TRICKLES || fault == BABBLES) * i * 9 * MS, replica, len };
 		if (count == 1) {
 			memcpy(d->data, msg, len);
 		} else {
 			d->len = pbft_frag_build(d->data, fk.cluster.mtu, &fk.wire, replica, msg, len,
-						 pbft_frag_id(msg, len), pbft_frag_order(burst, count, i));
+						 pbft_frag_id(msg, len),
+						 fault == BABBLES ? 0 : pbft_frag_order(burst, count, i));
 			pbft_mac(&fk.r[replica].tx, d->data, d->len, d->data + d->len);
 			d->len += PBFT_MAC_LEN;
 		}
@@ -144,6 +145,10 @@ static void serve_read(u32 replica, const struct pbft_request *req)
 
 	if (fault == SILENT || (u32)rand_r(&seed) % 100 < path.loss_percent)
 		return;
+	if (path.fault == BABBLES && req->replier == FAULTY && replica < FAULTY && !(lost_once & BIT(replica))) {
+		lost_once |= BIT(replica);
+		return;
+	}
 	if (replica == FAULTY) {
 		repeated = le64_to_cpu(req->hdr.seq) <= highest_t && highest_t <= client->last_read;
 		highest_t = repeated ? highest_t : le64_to_cpu(req->hdr.seq);
@@ -292,6 +297,9 @@ static void test_faulty(void)
 		ok(is_clean(o) && o.took < healthy + healthy / 10 + NSEC_PER_SEC / 2,
 		   "a replica that %s changes nothing, and soon stops costing time", fault_names[link.fault]);
 	}
+	link.fault = BABBLES;
+	ok(transfer(link, 60, PIECE).took < healthy + 2 * NSEC_PER_SEC && lost_once == 3 && is_clean(out),
+	   "a replier that keeps sending one fragment does not hold back the repetition of lost digests");
 }
 
 int main(void)

@@ -159,11 +159,13 @@ static bool lacks_memory(const struct mvcc_call *c, const struct mvcc_pages *p, 
 static void shorten(struct mvcc_call *c, struct mvcc_pages *p)
 {
 	struct pbft_mvcc_response *res = p->response;
+	const size_t limit = c->arena.limit;
+	const size_t room = limit - min_t(size_t, limit, c->arena.total + MEMORY_MARGIN / 2);
 	size_t bytes = c->fetch.bytes, fit = 1;
 
 	for (size_t i = 0; i < res->n_kvs; i++) {
 		bytes += res->kvs[i].value.data ? 0 : res->kvs[i].value.len;
-		fit = bytes <= c->arena.limit / SHORT_PAGE_SHARE ? i + 1 : fit;
+		fit = bytes <= min(limit / SHORT_PAGE_SHARE, room) ? i + 1 : fit;
 	}
 	if (fit < res->n_kvs && (p->cut || lacks_memory(c, p, bytes))) {
 		res->n_kvs = fit;
