@@ -204,6 +204,10 @@ static void test_short_pages_of_mixed_sizes(u32 small)
 		from = (struct pbft_slice){ last, key.len + 1 };
 	}
 	ok(listed == small + 12, "large values after %u small ones are listed within the memory limit", small);
+	fill('n', 40, 1000000);
+	pbft_mvcc_set_memory_limit(direct.m, SIZE_MAX);
+	ok(!CALL(PBFT_MVCC_RANGE, PBFT_MVCC_PAGED, .key = { "n", 1 }, .end = { "o", 1 }, .limit = 100) &&
+	   direct_response->more && direct_response->n_kvs == 8, "a paged range has a memory limit of its own");
 	direct_close();
 }
 

@@ -146,6 +146,8 @@ enum pbft_mvcc_type {
 #define PBFT_MVCC_DESCEND	(1u << 5)	/* RANGE: reverse the sort order */
 /* RANGE: stop counting keys at the limit, so the count may be too low. */
 #define PBFT_MVCC_NO_COUNT	(1u << 6)
+/* RANGE: lower the memory limit to 32 MiB, so that a page of large values ends before its limit. */
+#define PBFT_MVCC_PAGED		(1u << 7)
 
 /* What a range is sorted by, or what a comparison examines. */
 enum pbft_mvcc_field {

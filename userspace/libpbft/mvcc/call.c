@@ -5,6 +5,7 @@
  */
 #include "priv.h"
 
+#define PAGED_LIMIT	(32 << 20)
 #define DIRECT_MAX	(PBFT_OP_MAX - 2)	/* a longer request is uploaded in pieces */
 #define UPLOAD_WINDOW	3			/* maximum number of in-flight pieces per upload */
 /* Counting a million keys takes 62 attempts. Many more mean a wait for another large deletion. */
@@ -300,6 +301,8 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 		.done = done, .arg = arg, .slot = -1, .candidates.limit = m->memory_limit,
 		.key_max = PBFT_MVCC_LONG_KEY_MAX,
 	};
+	if (rq->flags & PBFT_MVCC_PAGED)
+		c->arena.limit = min_t(size_t, c->arena.limit, PAGED_LIMIT);
 	/*
 	 * After fork(), both processes have a copy of a call that is still queued, and only one may
 	 * send it. So the other does not get a new session until its copies have failed (fork.c).
@@ -367,3 +370,4 @@ int pbft_mvcc_call(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 
 		pbft_mvcc_response_free(o.response);
 	return err ?: o.err;
 }
+#define PAGED_LIMIT	(32 << 20)

@@ -109,7 +109,7 @@ static int encode_txn(struct encoder *e, const struct pbft_mvcc_request *rq, u32
 static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq, u32 depth)
 {
 	static const u32 flags[] = {
-		[PBFT_MVCC_RANGE] = MVCC_RANGE_FLAGS | PBFT_MVCC_DESCEND,
+		[PBFT_MVCC_RANGE] = MVCC_RANGE_FLAGS | PBFT_MVCC_DESCEND | PBFT_MVCC_PAGED,
 		[PBFT_MVCC_PUT] = PBFT_MVCC_PREV_KV | PBFT_MVCC_IGNORE_VALUE | PBFT_MVCC_IGNORE_LEASE,
 		[PBFT_MVCC_DELETE] = PBFT_MVCC_PREV_KV,
 		[PBFT_MVCC_TXN] = 0,

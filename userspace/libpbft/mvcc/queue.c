@@ -180,7 +180,7 @@ static void send_again(struct flight *f, enum mvcc_mode way)
 
 static bool needs_bulk(u8 opcode)
 {
-	return opcode > MVCC_OP_EVENTS;
+	return opcode & MVCC_SPARSE || (opcode >= MVCC_OP_VALUES && opcode <= MVCC_OP_MANY);
 }
 
 static void answered(void *arg, int err, u8 status, const void *result, u32 len)

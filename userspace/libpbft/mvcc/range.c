@@ -160,7 +160,9 @@ static void shorten(struct mvcc_call *c, struct mvcc_pages *p)
 {
 	struct pbft_mvcc_response *res = p->response;
 	const size_t limit = c->arena.limit;
-	const size_t room = limit - min_t(size_t, limit, c->arena.total + MEMORY_MARGIN / 2);
+	/* The list of missing values doubles as it grows, and its shorter copies stay. */
+	const size_t used = c->arena.total + 4 * res->n_kvs * sizeof(*c->fetch.missing);
+	const size_t room = limit - min_t(size_t, limit, used + MEMORY_MARGIN / 2);
 	size_t bytes = c->fetch.bytes, fit = 1;
 
 	for (size_t i = 0; i < res->n_kvs; i++) {

@@ -99,4 +99,4 @@ def page(prefix: Data, after: Data, keys: int = 0) -> Plan[_kv.Page]:
         return mvcc.Get(start, end, limit=keys or _PAGE)
     return Plan(None if keys else lambda: _kv.page(prefix, after), request,
                 lambda result: ([(record.key, record.value) for record in result], result.more),
-                flags=_structs.NO_COUNT)
+                flags=_structs.NO_COUNT | _structs.PAGED)

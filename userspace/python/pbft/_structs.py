@@ -12,7 +12,7 @@ from . import mvcc
 from ._bytes import Data, to_bytes
 
 RANGE, PUT, DELETE, TXN, COMPACT, GRANT, RENEW, REVOKE, LEASE, LEASES, STATUS = range(1, 12)
-KEYS_ONLY, PREV_KV, NO_COUNT = 1, 4, 64
+KEYS_ONLY, PREV_KV, NO_COUNT, PAGED = 1, 4, 64, 128
 _VALUE = 4                              # PBFT_MVCC_VALUE: a comparison of a key's value
 
 

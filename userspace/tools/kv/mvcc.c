@@ -7,7 +7,6 @@
 #include "mvcc.h"
 
 #define PAGE_KEYS	16384
-#define PAGE_BYTES	(32 << 20)
 
 const char *mvcc_error_text(struct tool *t, int err)
 {
@@ -239,10 +238,8 @@ static int visit_range(struct tool *t, struct pbft_mvcc_request rq,
 	struct pbft_mvcc_response *res = NULL, *previous;
 	int ret;
 
-	rq.flags |= PBFT_MVCC_NO_COUNT;
+	rq.flags |= PBFT_MVCC_NO_COUNT | PBFT_MVCC_PAGED;
 	rq.limit = PAGE_KEYS;
-	/* Where values are large, this gives pages fewer keys. */
-	pbft_mvcc_set_memory_limit(t->mvcc, PAGE_BYTES);
 	do {
 		previous = res;
 		ret = mvcc_request(t, &rq, &res);
