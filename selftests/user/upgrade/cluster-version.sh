@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Cluster versions 3 and 4 change results. Each begins only when no voter runs the release before
-# it, a8125e34 or e3f5b443, which afterwards refuses the databases and the state.
+# Cluster versions 3 to 5 change results. Each begins only when no voter runs the release before
+# it, a8125e34, e3f5b443 or 64ce2b9e, which afterwards refuses the databases and the state.
 # shellcheck source=selftests/user/lib.sh disable=SC2119,SC2317
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libjoined.sh
@@ -80,6 +80,13 @@ ok $? "version 4 waits for e3f5b443, and no digest differs"
 stop 0
 run_with "$old" 0
 check "a machine can return to that release meanwhile" votes 0
+build_release 64ce2b9e || bail "this tree lacks release 64ce2b9e"
+for n in 0 1 3; do stop $n && run_with "$old" $n && votes $n; done
+for n in 0 1 2 3; do check "beside 64ce2b9e, machine $n gets version 4" has_version $n 4; done
+seq -f "large/%g	$(printf %04000d 0)" 100 | app load -
+check_is "a list of many pages works there" "$(app range large/ --prefix | wc -l)" 100
+votes 0 1 2 3 && ! grep -q 'digest mismatch\|version is now 5' log.?
+ok $? "version 5 waits for 64ce2b9e, and no digest differs"
 for n in 0 1 3; do stop $n && run_with "$bin" $n && votes $n; done
 for n in 0 1 2 3; do check "after the last upgrade, machine $n gets version $top_version" has_version $n; done
 

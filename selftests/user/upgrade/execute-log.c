@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * execute-log DIRECTORY SERVICE STATE-FORMAT: executes the commands on standard input on a new store
- * of the cluster in members/fixture.h. same-results.sh also builds this file with release a8125e34.
+ * of the cluster in members/fixture.h. same-results.sh also builds this file with the releases.
  *
  * A command is a struct command and its data. An answer is length(4), status(1) and data.
  */
@@ -10,6 +10,11 @@
 #include "apply/service.h"
 #include "store/origin.h"
 #include "../../members/fixture.h"
+
+#ifdef RELEASED
+#define pbft_apply_batch	pbft_store_apply
+#define pbft_apply_read		pbft_store_read
+#endif
 
 #ifdef RELEASE_A8125E34
 #define pbft_apply_open		pbft_store_open

@@ -6,6 +6,7 @@ from typing import Callable
 
 OP_MAX = 61440
 PIECE = 56 * 1024
+SPARSE = 32
 REQUESTS = b"\x08\x10"
 
 
@@ -97,9 +98,12 @@ class Operations(random.Random):
             20: lambda: self.position() + bytes([self.often(0, 1, 2)]),
             21: lambda: bytes([self.choice([0, 4, 128, 132])]) + self.position() + pack(
                 "<qq", self.past(), self.often(self.batch, 0, self.batch + 1)) + self.range(),
+            22: lambda: pack("<II", 0, 100) + self.position(),
+            23: lambda: pack("<q", self.past()) + self.range(),
+            24: lambda: string(b"\x08" + pack("<q", self.lease())),
         }
         opcode = self.choice([*fields, 6, 21, *[16] * 15])
-        return bytes([8, opcode]) + fields[opcode]()
+        return bytes([8, opcode + self.often(0, 0, 0, 0, SPARSE)]) + fields[opcode]()
 
     def plain(self) -> bytes:
         key, value = string(self.key()), string(self.value())

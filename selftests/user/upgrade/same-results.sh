@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # Until cluster version 3 is enabled, this tree and release a8125e34 compute the same results and
-# state digests from random logs. So do this tree and e3f5b443 until version 4. SEED=N repeats a run.
+# state digests from random logs. So do this tree and e3f5b443 until version 4, and 64ce2b9e until
+# version 5. SEED=N repeats a run.
 # shellcheck source=selftests/user/lib.sh disable=SC2317
 . "${0%/*}/../lib.sh"
 
@@ -18,7 +19,7 @@ build_old()
 	flock "$top.lock" \
 		find "$top/build/obj" -name '*.o' ! -path '*/userspace/tools/*' ! -path '*/userspace/gateway/*' \
 		-exec ar qcsT old.a {} + &&
-		cc -D_GNU_SOURCE "$@" -I"$top/userspace/include" -I"$top/uapi" -I"$top/kmod" \
+		cc -D_GNU_SOURCE -DRELEASED "$@" -I"$top/userspace/include" -I"$top/uapi" -I"$top/kmod" \
 			-I"$top/userspace" -o execute-log "$here/execute-log.c" \
 			"$top/selftests/members/fixture.c" old.a -llmdb -linih -lcrypto -lseccomp -lpthread -lm
 }
@@ -36,4 +37,8 @@ check "the comparison fails once version 3 is enabled" exits 1 'the releases dif
 { build_release e3f5b443 && build_old; } || bail "execute-log.c cannot be built with e3f5b443"
 check "version 3: all operations, before and after a restore" same mixed 3
 check "version 3: large deletions and a long lease" same deferred 3
+
+{ build_release 64ce2b9e && build_old; } || bail "execute-log.c cannot be built with 64ce2b9e"
+check "version 4: all operations, before and after a restore" same mixed 4
+check "version 4: large deletions and a long lease" same deferred 4
 done_testing

@@ -13,6 +13,7 @@ from random_ops import REQUESTS, Operations, delete, put, string, txn
 VOTER_IDS = 0x7ffd0000 + 64  # pbft_limit_id() of the first epoch
 NO_ANSWER = b"\xff"
 KEYS_MAX = 16384
+TICK_TIME_BITS = 44
 TOO_MANY_KEYS, NO_SPACE, LEASE_FULL = 6, 11, 15
 
 
@@ -39,7 +40,7 @@ class Pair:
         self.plain = 0.2 if service == "mvcc" else 0.9
         self.sent: Counter[int] = Counter()
         self.succeeded: set[int] = set()
-        self.clock = self.reads = 0
+        self.clock = self.phase = self.reads = 0
         assert self.change("").endswith(b"\1\0"), "the bootstrap is refused"
         self.version = int(sys.argv[5]) if sys.argv[5:] else 0
         if self.version:
@@ -103,7 +104,8 @@ class Pair:
                              for n in range(voters)])
 
     def tick(self) -> None:
-        self.clock = int.from_bytes(self.votes(b"tk", self.clock + 600)[-1][1:], "little")
+        result = self.votes(b"tk", self.phase << TICK_TIME_BITS | self.clock + 600)[-1]
+        self.clock, self.phase = (int.from_bytes(result[at:at + 8], "little") for at in (1, 9))
 
     def step(self) -> None:
         ops = self.ops
