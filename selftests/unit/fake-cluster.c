@@ -472,6 +472,8 @@ static void take(struct fake *fk, u32 replica, const void *data, u32 len,
 		r->malformed++;
 		return;
 	}
+	if (fk->is_lost && fk->is_lost(replica, len))
+		return;
 	if (head.type != PBFT_HELLO && r->lose_datagrams) {
 		r->lose_datagrams--;
 		return;

@@ -97,6 +97,8 @@ struct fake {
 	bool long_reads;	/* only the designated replier sends a READ's result */
 	/* If set, this answers each authentic READ instead of the replica. */
 	void (*serve_read)(u32 replica, const struct pbft_request *req);
+	/* If set, this decides whether a datagram of @len bytes is lost on its way to @replica. */
+	bool (*is_lost)(u32 replica, u32 len);
 	/* Pad results to this length; 0: a result is "r:" followed by the operation. */
 	u32 result_len;
 	u8 status;

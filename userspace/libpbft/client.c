@@ -472,12 +472,14 @@ u64 pbft_client_deadline(const struct pbft_client *c)
 	else if (c->first_unsent < c->next_t &&
 		 pbft_client_may_send(c, &c->slots[c->first_unsent % PBFT_CLIENT_WINDOW]))
 		return 0;
+	if (c->pace.busy && !c->held)
+		at = min(at, c->pace.next_at);
 	for (t = c->oldest; t < c->next_t; t++) {
 		const struct slot *s = &c->slots[t % PBFT_CLIENT_WINDOW];
 
-		if (s->state == SLOT_SENT)
+		if (s->state == SLOT_SENT && !s->paced.left)
 			at = min(at, slot_resend_due(s));
-		if (s->state == SLOT_SENT && s->copy_at)
+		if (s->state == SLOT_SENT && !s->paced.left && s->copy_at)
 			at = min(at, s->copy_at);
 		if (s->state != SLOT_FREE && s->callback.owed && s->callback.expires)
 			at = min(at, s->callback.expires);

@@ -114,6 +114,16 @@ struct read_window {
 	u64 repeat_at;		/* no bulk read is repeated before this time */
 };
 
+/* The pacing of fragmented requests (send_pace.c). */
+struct send_pace {
+	u64 gap;		/* the time for each datagram; 0: they leave in bursts */
+	u64 good_gap;		/* that of the last request that needed no repetition */
+	u64 hold_until;		/* @gap has been too short, and does not shrink before this time */
+	u64 next_at;		/* when the next fragment may leave */
+	u32 bursts;		/* counts the repetitions */
+	bool busy;		/* a request may have fragments left to send */
+};
+
 struct pbft_client {
 	struct pbft_transport *transport;
 	struct list_head entry;		/* in transport->clients */
@@ -221,6 +231,7 @@ struct pbft_client {
 	u64 resent_at;		/* when any request was last retransmitted */
 	/* Bytes in flight, congestion window, and slow-start threshold. */
 	u32 flight, window, threshold;
+	struct send_pace pace;
 	u64 rng;
 
 	u64 hello_seq;
@@ -441,6 +452,10 @@ void pbft_subclient_renew(struct pbft_client *c, u64 now);
 /* send.c */
 void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u32 len);
 void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now);
+/* Send the next fragment of the request in @s to the replicas in @to. */
+void pbft_client_send_fragment(struct pbft_client *c, struct slot *s, u64 to);
+/* Start the timers of the request in @s, whose last datagram has just left. */
+void pbft_client_sent(struct pbft_client *c, struct slot *s, u64 now);
 /* Send the request in @s to the replicas that its last transmission has left out. */
 void pbft_client_copy(struct pbft_client *c, struct slot *s, u64 now);
 /* Send all replicas a copy of the request in @s that asks none of them for a large result. */
@@ -472,6 +487,14 @@ bool pbft_client_is_silent(const struct pbft_client *c, u32 replica, u64 now);
 void pbft_transport_flush(struct pbft_transport *t);
 /* Call this before changing a slot's message, because queued datagrams may still point to it. */
 void pbft_client_flush_slot(struct pbft_client *c, const struct slot *s);
+
+/* send_pace.c */
+/* The fragmented request in @s is about to be repeated, and will then wait for @timeout. */
+void pbft_send_pace_lost(struct pbft_client *c, const struct slot *s, u64 timeout, u64 now);
+/* The fragmented request in @s has got its result without a repetition. */
+void pbft_send_pace_delivered(struct pbft_client *c, const struct slot *s, u64 now);
+/* Send the fragments that are due. */
+void pbft_send_pace_pump(struct pbft_client *c, u64 now);
 
 /* reply.c */
 /* Handle a well-formed message. Return false if its MAC was checked and is wrong. */

@@ -176,45 +176,54 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 	return 1ull << primary;
 }
 
-static void transmit_fragments(struct pbft_client *c, u64 to, const void *msg,
-			       u32 len)
+void pbft_client_send_fragment(struct pbft_client *c, struct slot *s, u64 to)
 {
-	u32 mtu = pbft_cluster_msg_max(c->cluster), stride = ALIGN(mtu, 8), i, part;
+	u32 mtu = pbft_cluster_msg_max(c->cluster), stride = ALIGN(mtu, 8);
+	u32 len = slot_bytes(c, s), count = pbft_frag_count(mtu, len), part;
+	u32 index = pbft_frag_order(s->paced.burst, count, s->paced.next++ % count);
 	struct pbft_transport *t = c->transport;
-	u32 count = pbft_frag_count(mtu, len);
-	u64 id = pbft_frag_id(msg, len);
 	void *frag;
 
 	if (!t->frag)
 		t->frag = malloc((size_t)TX_FRAGS * stride);
 	if (!t->frag)
 		return;
+	if (t->frags == TX_FRAGS || pbft_udp_tx_left(&t->tx) < hweight64(to))
+		pbft_transport_flush(t);
+	frag = t->frag + (size_t)t->frags++ * stride;
+	part = pbft_frag_build(frag, mtu, &c->wire, c->sender, s->msg.data, len,
+			       pbft_frag_id(s->msg.data, len), index);
+	tx_add_set(c, to, frag, part, true);
+}
+
+/* Send the request in @s at once, or if @gap is not 0, leave its fragments to send_pace.c. */
+static void transmit_sealed(struct pbft_client *c, struct slot *s, u64 to, u64 gap)
+{
+	const u32 len = slot_bytes(c, s), count = pbft_frag_count(pbft_cluster_msg_max(c->cluster), len);
+	struct pbft_transport *t = c->transport;
+
+	s->paced = (struct paced){ .to = to, .gap = gap };
+	if (!slot_is_fragmented(c, s)) {
+		tx_add_set(c, to, s->msg.data, len, false);
+		s->batch = t->batch;
+		return;
+	}
 	/*
 	 * A client with its own socket enables GSO only after several fragmented requests, so that
 	 * a packet capture of a short command shows the individual datagrams.
 	 */
 	if (!t->shared && ++t->fragmented == GSO_AFTER)
 		pbft_udp_tx_enable_gso(&t->tx);
-	for (i = 0; i < count; i++) {
-		if (t->frags == TX_FRAGS ||
-		    pbft_udp_tx_left(&t->tx) < hweight64(to))
-			pbft_transport_flush(t);
-		frag = t->frag + (size_t)t->frags++ * stride;
-		part = pbft_frag_build(frag, mtu, &c->wire, c->sender, msg, len, id, i);
-		tx_add_set(c, to, frag, part, true);
+	/* A full queue drops the last fragments, so each repetition begins elsewhere. */
+	if (s->to_all)
+		s->paced.burst = ++c->pace.bursts;
+	if (gap) {
+		s->paced.left = count;
+		c->pace.busy = true;
+		return;
 	}
-}
-
-static void transmit_sealed(struct pbft_client *c, struct slot *s, u64 to)
-{
-	u32 len = slot_bytes(c, s);
-
-	if (!slot_is_fragmented(c, s)) {
-		tx_add_set(c, to, s->msg.data, len, false);
-		s->batch = c->transport->batch;
-	} else {
-		transmit_fragments(c, to, s->msg.data, len);
-	}
+	for (u32 i = 0; i < count; i++)
+		pbft_client_send_fragment(c, s, to);
 }
 
 static void transmit_to(struct pbft_client *c, struct slot *s, u64 to, u64 now)
@@ -224,30 +233,34 @@ static void transmit_to(struct pbft_client *c, struct slot *s, u64 to, u64 now)
 		seal(c, s, s->replier);
 		s->sealed = true;
 	}
-	transmit_sealed(c, s, to);
+	transmit_sealed(c, s, to, c->pace.gap);
 }
 
 void pbft_client_ask_digests(struct pbft_client *c, struct slot *s)
 {
 	seal(c, s, REPLIER_NONE);
-	transmit_sealed(c, s, all_replicas(c));
+	transmit_sealed(c, s, all_replicas(c), 0);
 	s->sealed = false;
+}
+
+void pbft_client_sent(struct pbft_client *c, struct slot *s, u64 now)
+{
+	s->last_sent = now;
+	s->copy_at = s->asked == all_replicas(c) ? 0 : now + pbft_client_overdue_after(c);
+	pbft_client_restart_timer(c, s, now);
 }
 
 void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
 {
-	u64 to = destinations(c, s, now);
-
-	transmit_to(c, s, to, now);
-	s->asked = to;
-	s->last_sent = now;
-	s->copy_at = to == all_replicas(c) ? 0 : now + pbft_client_overdue_after(c);
-	pbft_client_restart_timer(c, s, now);
+	s->asked = destinations(c, s, now);
+	transmit_to(c, s, s->asked, now);
+	pbft_client_sent(c, s, now);
 }
 
 void pbft_client_copy(struct pbft_client *c, struct slot *s, u64 now)
 {
 	transmit_to(c, s, all_replicas(c) & ~s->asked, now);
+	s->asked = all_replicas(c);
 	s->copy_at = 0;
 }
 

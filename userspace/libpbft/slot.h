@@ -79,6 +79,14 @@ struct read_progress {
 	u32 fragments_missing;
 };
 
+/* The transmission of a fragmented request (send_pace.c). */
+struct paced {
+	u64 to;			/* the bitmap of the replicas that get it */
+	u64 gap;		/* send_pace.gap when it began */
+	u32 left;		/* the fragments that have not been sent yet; no timer runs meanwhile */
+	u32 burst, next;	/* they select the next fragment; see pbft_frag_order() */
+};
+
 struct slot {
 	u64 t;
 	u8 state;		/* enum slot_state */
@@ -144,6 +152,7 @@ struct slot {
 	u64 parts;		/* for SLOT_PACKED, the bitmap of its operations (pack.h) */
 	struct callback callback;
 	struct body body[BODIES];
+	struct paced paced;
 	struct read_progress read;
 	struct pbft_reasm *reasm;	/* a read's fragments from its replier; NULL until needed */
 	struct vote *votes;	/* each replica's reply, indexed by replica id */

@@ -171,6 +171,8 @@ void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now)
 	 */
 	if (!s->to_all && s->first_sent > c->resent_at)
 		measured(c, now - s->first_sent);
+	if (!s->to_all && slot_is_fragmented(c, s))
+		pbft_send_pace_delivered(c, s, now);
 	c->overdue = c->expected && now - s->first_sent > pbft_client_overdue_after(c);
 	c->round_trip = min(c->round_trip, now - s->first_sent);
 	if (c->backoff)
@@ -226,6 +228,8 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 		    pbft_client_check_session(c, executed, false, now))
 			return;
 		back_off(c, now);
+		if (s->t == c->oldest && slot_is_fragmented(c, s))
+			pbft_send_pace_lost(c, s, timeout_now(c), now);
 		pbft_client_query_health(c, s, now);
 		c->resent_at = now;
 	}
@@ -267,7 +271,9 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 	for (t = c->oldest; t < end; t++) {
 		struct slot *s = slot_of(c, t);
 
-		if (s->t == t && s->state == SLOT_SENT) {
+		if (s->t == t && s->state == SLOT_SENT && s->paced.left) {
+			fragmented++;
+		} else if (s->t == t && s->state == SLOT_SENT) {
 			const bool must_wait = must_wait_for_reassembly(c, s, &fragmented, now);
 
 			if (now >= slot_resend_due(s) && must_wait)
@@ -401,7 +407,8 @@ static void hello_to_silent(struct pbft_client *c, u64 now)
 
 bool pbft_client_may_send(const struct pbft_client *c, const struct slot *s)
 {
-	return !c->flight || c->flight + slot_bytes(c, s) <= c->window;
+	/* No request overtakes the fragments of an earlier one. */
+	return !c->pace.busy && (!c->flight || c->flight + slot_bytes(c, s) <= c->window);
 }
 
 /*
@@ -474,6 +481,7 @@ void pbft_client_pump(struct pbft_client *c, u64 now)
 		pbft_client_read_pump(c, now);
 	if (c->parts)
 		pbft_pack_pump(c, now);
+	pbft_send_pace_pump(c, now);
 	for (; c->first_unsent < c->next_t; c->first_unsent++) {
 		struct slot *s = slot_of(c, c->first_unsent);
 

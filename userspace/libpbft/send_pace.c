@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Paces the fragments of large requests. A request of 60 KiB to four replicas is a burst of 180
+ * datagrams, of which a short queue passes only the first few, however often it is repeated.
+ *
+ * A client sends bursts until a repetition has failed too. It then leaves a gap between datagrams,
+ * which it derives from the retransmission timeout. So pacing adds less time than the client waits
+ * anyway, also if the cause is random loss or a view change. Each success shortens the gap again.
+ */
+#include "client_priv.h"
+
+/* The timeout is divided by this. It exceeds the datagrams of the largest request to four replicas. */
+#define GAPS_PER_TIMEOUT	256
+#define GAP_MAX		(5 * NSEC_PER_MSEC / 2)	/* 4.5 Mbit/s with the default Mtu */
+#define GAP_MIN		(NSEC_PER_MSEC / 250)	/* below this, the client returns to bursts */
+/* A client that wakes up late makes up for at most this time, which is the resolution of poll(). */
+#define CATCH_UP	NSEC_PER_MSEC
+
+void pbft_send_pace_lost(struct pbft_client *c, const struct slot *s, u64 timeout, u64 now)
+{
+	struct send_pace *p = &c->pace;
+
+	if (p->good_gap > p->gap) {
+		p->gap = p->good_gap;
+		p->hold_until = now + c->cluster->cfg.t_base;
+	}
+	/* One repetition repairs random loss. But before the first result, each takes a Timeout. */
+	if (s->to_all || !c->srtt)
+		p->gap = max(p->gap, min_t(u64, timeout / GAPS_PER_TIMEOUT, GAP_MAX));
+}
+
+void pbft_send_pace_delivered(struct pbft_client *c, const struct slot *s, u64 now)
+{
+	struct send_pace *p = &c->pace;
+
+	p->good_gap = s->paced.gap;
+	if (now < p->hold_until)
+		return;
+	/* Halve the gap until that has caused a loss, and from then on approach the limit slowly. */
+	p->gap = min(p->gap, s->paced.gap - s->paced.gap / (p->hold_until ? 8 : 2));
+	if (p->gap < GAP_MIN) {
+		p->gap = 0;
+		p->hold_until = 0;
+	}
+}
+
+/* Return the number of the oldest request that has fragments left to send, or 0. */
+static u64 first_unfinished(const struct pbft_client *c)
+{
+	for (u64 t = c->oldest; c->pace.busy && t < c->next_t; t++) {
+		const struct slot *s = &c->slots[t % PBFT_CLIENT_WINDOW];
+
+		if (s->state == SLOT_SENT && s->paced.left)
+			return t;
+	}
+	return 0;
+}
+
+void pbft_send_pace_pump(struct pbft_client *c, u64 now)
+{
+	struct send_pace *p = &c->pace;
+	u64 t;
+
+	while ((t = first_unfinished(c)) && p->next_at <= now) {
+		struct slot *s = slot_of(c, t);
+
+		p->next_at = max(p->next_at + CATCH_UP, now) - CATCH_UP + hweight64(s->paced.to) * p->gap;
+		pbft_client_send_fragment(c, s, s->paced.to);
+		if (--s->paced.left)
+			continue;
+		/* The time of sending is no part of the request's latency. */
+		if (s->first_sent == s->last_sent && s->paced.to == s->asked)
+			s->first_sent = now;
+		pbft_client_sent(c, s, now);
+	}
+	p->busy = t;
+}
