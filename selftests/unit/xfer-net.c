@@ -13,12 +13,13 @@ struct peer peers[4];
 u32 peer_fault[4];
 u32 asked[4], waits;
 u32 loss, doubling;
+u32 link_mbit, link_queue;
 u64 now = 1000 * MS, installed_seq;
 u64 clock_now, clock_step;
 
 static struct datagram queue[QUEUE];
 static u32 queued;
-static u64 rng;
+static u64 rng, link_free_at;
 static struct pbft_digest installed_root;
 
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
@@ -81,6 +82,15 @@ static void enqueue(u32 from, u32 to, const void *data, u32 len)
 	d->to = to;
 	d->len = len;
 	d->at = now + (1 + percent() % 5) * MS;
+	if (link_mbit && to) {
+		d->at = now + MS;
+	} else if (link_mbit) {
+		link_free_at = max(link_free_at, now);
+		if ((link_free_at - now) * link_mbit / 8000 > link_queue)
+			return;
+		link_free_at += len * 8000ull / link_mbit;
+		d->at = link_free_at;
+	}
 	memcpy(d->data, data, len);
 	misbehave(d);
 	queued++;
@@ -167,6 +177,7 @@ void network(struct pbft_store *source, struct pbft_store *sink)
 	memset(released, 0, sizeof(released));
 	queued = 0;
 	loss = 0;
+	link_mbit = 0;
 	waits = 0;
 	doubling = 0;
 	installed_seq = 0;

@@ -40,6 +40,8 @@ extern u32 asked[4];		/* number of datagrams that peer 0 has sent to each peer *
 /* Number of WAIT messages sent, which ask peers to delay their checkpoints. */
 extern u32 waits;
 extern u32 loss, doubling;	/* percentages of datagrams that are lost and duplicated */
+/* The rate of the link to peer 0, or 0 if it is unlimited, and the bytes that its queue holds. */
+extern u32 link_mbit, link_queue;
 /* @now is the simulated time. @installed_seq is the checkpoint that peer 0 has installed, or 0. */
 extern u64 now, installed_seq;
 

@@ -31,6 +31,76 @@ static void test_network(struct pbft_store *src)
 	pbft_store_close(st);
 }
 
+/* Does an empty replica fetch @src in @ms, behind a queue of 10 KB if @mbit is not 0? */
+static bool fetches_within(struct pbft_store *src, const char *name, u32 mbit, u32 lost, u32 ms)
+{
+	struct pbft_store *st = test_store(name, 1);
+	const u64 start = now;
+	bool done;
+
+	network(src, st);
+	link_mbit = mbit;
+	link_queue = 10000;
+	loss = lost;
+	done = fetch(src, st, ms * MS) && same_state(src, st);
+	diag("%s: %llu ms", name, (now - start) / MS);
+	pbft_store_close(st);
+	return done;
+}
+
+/* The state of 10 MB occupies a link of 10 Mbit/s for 8 s. */
+static void test_short_queue(void)
+{
+	struct pbft_store *src = test_store("p-bulk", 2);
+	struct pbft_digest root;
+
+	test_fill_large(src, 0, 500, 20000, 1);
+	pbft_store_checkpoint(src, &root);
+	ok(fetches_within(src, "p-10", 10, 0, 16000), "a fetch gets half of a slow link with a short queue");
+	ok(fetches_within(src, "p-100", 100, 0, 8000), "it is quicker on a fast link with that queue");
+	ok(fetches_within(src, "p-random", 0, 20, 80000), "heavy random loss does not keep the window narrow");
+	pbft_store_close(src);
+}
+
+/* Put 6 MB into three pages. */
+static void fill_few_pages(struct pbft_store *st)
+{
+	for (u32 i = 0, count = 0; count < 100; i++) {
+		char key[16];
+		const int len = snprintf(key, sizeof(key), "large-%u", i);
+
+		if (pbft_tree_page_of(PBFT_PAGING_HASHED, PBFT_SPACE_KV, key, len) < 3) {
+			test_fill_large(st, i, i + 1, 60000, 1);
+			count++;
+		}
+	}
+}
+
+/* The pages share the link, so for seconds none is complete. A switch would discard their chunks. */
+static void test_slow_link(void)
+{
+	struct pbft_store *src = test_store("p-moving", 2), *st = test_store("p-patient", 1);
+	struct pbft_digest root;
+	u64 first;
+
+	fill_few_pages(src);
+	pbft_store_checkpoint(src, &root);
+	first = src->head.seq;
+	network(src, st);
+	link_mbit = 4;
+	link_queue = 1000000;
+	pbft_xfer_fetch(peers[0].x, now, &src->head, &root, 0xe);
+	test_fill_large(src, 100, 101, 100, 1);
+	pbft_store_checkpoint(src, &root);
+	pbft_xfer_fetch(peers[0].x, now, &src->head, &root, 0xe);
+	for (const u64 end = now + 60000 * MS; now < end && !installed_seq && step();)
+		;
+	print_cost("patient");
+	ok(installed_seq == first, "a fetch that fills a slow link keeps its target");
+	pbft_store_close(st);
+	pbft_store_close(src);
+}
+
 /*
  * Small transfers must be quick even under packet loss, because a replica catches up only if a
  * transfer ends before the cluster has advanced by another window.
@@ -269,6 +339,8 @@ int main(void)
 	pbft_store_checkpoint(src, &root);
 	test_network(src);
 	test_catching_up_under_loss();
+	test_short_queue();
+	test_slow_link();
 	test_byzantine(src);
 	test_silent(src);
 	test_weights(src);

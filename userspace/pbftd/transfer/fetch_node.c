@@ -21,6 +21,8 @@
  * before its timeout.
  */
 #define LOSSY		(10 * NSEC_PER_SEC)
+#define FLOWING		64	/* chunks in one XFER_TIMEOUT that count as progress */
+#define NARROW_TRIAL	(4 * NSEC_PER_SEC)	/* a narrow window must end the loss in this time */
 
 /* Add @n to the number of chunks in flight for @j. */
 static void add_inflight(struct pbft_xfer *x, struct xfer_job *j, int n)
@@ -55,6 +57,37 @@ void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j)
 	add_inflight(x, j, -j->inflight);
 	free_buffers(x, j);
 	memset(j, 0, sizeof(*j));
+}
+
+/*
+ * A queue that is shorter than XFER_WINDOW_MIN chunks loses much of every window. So narrow the
+ * window if a third of the chunks were lost, and not only those of faulty peers. A loss shows only
+ * after a timeout, so a narrow window grows only once in that time. If the loss does not end, it is
+ * random, and a narrow window would only prolong the transfer.
+ */
+static void judge_window(struct pbft_xfer *x, u64 now)
+{
+	const bool shared = hweight64(x->losers) > 1 && pbft_has_survivor(&x->voters, x->losers);
+
+	if (now - x->judged_at < XFER_TIMEOUT)
+		return;
+	/* What we know of the link is outdated after a pause. */
+	if (now - x->judged_at > NARROW_TRIAL)
+		x->window = max(x->window, (u32)XFER_WINDOW_MIN);
+	if (!is_narrow(x) || (x->arrived >= FLOWING && 16 * x->lost < x->arrived))
+		x->narrow_until = now + NARROW_TRIAL;
+	if (now > x->narrow_until) {
+		x->window = XFER_WINDOW_MIN;
+		x->wide_until = now + 10 * NARROW_TRIAL;
+	} else if (2 * x->lost > x->arrived && shared && now > x->wide_until) {
+		x->window = max(min(x->window, (u32)XFER_WINDOW_MIN) / 2, (u32)XFER_WINDOW_NARROW);
+	} else if (is_narrow(x) && !x->lost) {
+		x->window++;
+	}
+	x->judged_at = now;
+	x->losers = 0;
+	x->arrived = 0;
+	x->lost = 0;
 }
 
 /* ---- requesting chunks from peers ------------------------------------------ */
@@ -103,7 +136,7 @@ static u8 count_extra_chunks(const struct pbft_xfer *x, const struct xfer_job *j
 {
 	u8 more = 0;
 
-	if (j->timeouts || !has_share(x, j->peer) || !is_unrequested(j, j->next))
+	if (j->timeouts || is_narrow(x) || !has_share(x, j->peer) || !is_unrequested(j, j->next))
 		return 0;
 	while (more < x->more[j->peer] && is_unrequested(j, j->next + more + 1))
 		more++;
@@ -549,13 +582,17 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	if (!receive_chunk(x, j, h, len))
 		return 0;
 	add_inflight(x, j, -1);
+	/* On a slow link many pages advance together, and none is complete for seconds. */
+	if (++x->arrived == FLOWING)
+		x->moved_at = now;
+	judge_window(x, now);
 	/*
 	 * If the peer asks for a pause because it is busy, shrink the congestion window, so that
 	 * our bursts of requests delay its clients less.
 	 */
 	if (pbft_pace_grant(&x->pace, now, j->peer, le16_to_cpu(h->pause_ms)))
 		x->window -= x->window > XFER_WINDOW_MIN;
-	else if (x->window < XFER_WINDOW_MAX && j->got % 4 == 0)
+	else if (!is_narrow(x) && x->window < XFER_WINDOW_MAX && j->got % 4 == 0)
 		x->window++;
 	/* Measure the RTT only if no request was repeated (Karn's rule). */
 	if (!j->got && !j->timeouts && !j->probes)
@@ -599,15 +636,18 @@ void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	x->stats.timeouts++;
 	x->lost_at = now;
-	if (now - x->shrunk_at > x->rto) {
+	x->lost += j->inflight;
+	x->losers |= BIT_ULL(j->peer);
+	judge_window(x, now);
+	if (!is_narrow(x) && now - x->shrunk_at > x->rto) {
 		x->shrunk_at = now;
 		x->rto = min(x->rto * 2, RTO_MAX);
 		x->window = max(x->window / 2, (u32)XFER_WINDOW_MIN);
 	}
 	j->timeouts++;
-	/* Other peers are asked meanwhile, so do not hurry to discard a large page's progress. */
-	if (is_large(x, j) && j->got ? j->timeouts > TIMEOUTS_LARGE :
-				       j->timeouts > TIMEOUTS || x->silent & BIT_ULL(j->peer)) {
+	/* Other peers are asked meanwhile, so do not hurry to discard progress that was costly. */
+	if ((is_large(x, j) || is_narrow(x)) && j->got ? j->timeouts > TIMEOUTS_LARGE :
+	    j->timeouts > TIMEOUTS || x->silent & BIT_ULL(j->peer)) {
 		x->silent |= BIT_ULL(j->peer);
 		pbft_xfer_pause_peer(x, j->peer, now);
 		/* Another peer's changes may have another size, so they get a new job. */

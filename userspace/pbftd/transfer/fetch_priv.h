@@ -18,6 +18,8 @@
 #define XFER_JOBS_MIN	4
 #define XFER_WINDOW_MIN	32	/* bounds of the congestion window, in chunks */
 #define XFER_WINDOW_MAX	512
+/* Behind a short queue the window is narrow: it falls below XFER_WINDOW_MIN, down to this. */
+#define XFER_WINDOW_NARROW	6
 /* Number of encoded pages that we cache while peers fetch them. It suffices for four peers. */
 #define XFER_CACHE	(4 * XFER_JOBS)
 #define XFER_CACHE_BYTES	(128ull << 20)	/* max. bytes of encoded pages to cache */
@@ -167,6 +169,10 @@ struct pbft_xfer {
 	u64 retry;		/* when to try again, if no peer could be asked */
 	u32 inflight, window;	/* chunks in flight, and their limit, which shrinks on loss */
 	u64 shrunk_at;		/* when the window was last reduced */
+	/* Since @judged_at: the chunks that have arrived, those that have not, and the latter's peers. */
+	u64 judged_at, losers;
+	u32 arrived, lost;
+	u64 narrow_until, wide_until;	/* see judge_window() */
 	u32 asked[PBFT_N_MAX];	/* chunks in flight from each peer */
 	u32 choice;		/* number of usable peers, among which @window is shared */
 	u64 rto;		/* retransmission timeout in ns; adapts to loss */
@@ -296,6 +302,11 @@ static inline u32 chunk_len(const struct pbft_xfer *x, const struct xfer_job *j,
 	u32 max = xfer_chunk_max(x);
 
 	return min((u64)max, j->size - (u64)chunk * max);
+}
+
+static inline bool is_narrow(const struct pbft_xfer *x)
+{
+	return x->window < XFER_WINDOW_MIN;
 }
 
 static inline bool is_large(const struct pbft_xfer *x, const struct xfer_job *j)
