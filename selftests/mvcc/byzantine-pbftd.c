@@ -6,7 +6,8 @@
  *
  * The environment variable BYZANTINE is a comma-separated list of the behaviours below, of which
  * each answer gets one at random; the default is all of them. FORGE=OLD:NEW also replaces the text
- * OLD in every result with NEW, which must have the same length.
+ * OLD in every result with NEW, which must have the same length. The behaviour also decides how the
+ * results of VALUES, WATCH and MANY are wrong.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -121,6 +122,69 @@ static void falsify_result(const u8 *op, u32 op_len, u8 *result, u32 len)
 		result[len - 8] ^= 1;
 }
 
+/* Values have no structure, so any byte may be wrong. A replica may also cut them short. */
+static void falsify_values(u8 *result, u32 *len, enum behaviour b)
+{
+	if (b == COMPACTED) {
+		result[1] = PBFT_MVCC_COMPACTED;
+		*len = 2;
+	} else if (b == DROP) {
+		*len -= (*len - 2) / 2;
+	} else {
+		result[b == SWAP ? 2 + (*len - 2) / 2 : *len - 1] ^= 1;
+	}
+}
+
+/*
+ * Corrupt the @len bytes of a brief result, from its code on. WATCH ends with the first revision
+ * that concerns the watch, so claim that it has missed nothing, or that it is too late. The others
+ * get a wrong number, such as a lease's TTL.
+ */
+static void falsify_brief(u8 opcode, u8 *result, size_t len, enum behaviour b)
+{
+	struct pbft_kv_writer w = { result, len, len };
+
+	if (len < 9)
+		return;
+	if (opcode != MVCC_OP_WATCH || *result)
+		result[len - 8] ^= 1;
+	else if (b == COMPACTED)
+		*result = PBFT_MVCC_COMPACTED;
+	else
+		mvcc_patch(&w, len - 8, mvcc_get(&(struct mvcc_reader){ result + 1, 8, false }, 8) + 1, 8);
+}
+
+static void falsify_many(const u8 *op, u32 op_len, u8 *result, u32 len, enum behaviour b)
+{
+	struct mvcc_reader parts = { op + 2, op_len - 2, false }, results = { result + 2, len - 2, false };
+
+	while (parts.left && results.left) {
+		const struct pbft_slice part = mvcc_get_string(&parts), one = mvcc_get_string(&results);
+
+		if (parts.bad || results.bad || !part.len)
+			return;
+		falsify_brief(*(const u8 *)part.data, (u8 *)one.data, one.len, b);
+	}
+}
+
+/* Falsify the result of an operation that begins with cluster version 5, and log the first one. */
+static void falsify_bulk(const u8 *op, u32 op_len, u8 *result, u32 *len, enum behaviour b)
+{
+	const u8 opcode = op[1] & ~MVCC_SPARSE;
+	static u32 logged;
+
+	if (opcode == MVCC_OP_VALUES)
+		falsify_values(result, len, b);
+	else if (opcode == MVCC_OP_WATCH)
+		falsify_brief(opcode, result + 1, *len - 1, b);
+	else
+		falsify_many(op, op_len, result, *len, b);
+	if (!(logged & 1u << opcode))
+		fprintf(stderr, "pbftd: lying about %s\n", opcode == MVCC_OP_VALUES ? "VALUES" :
+			opcode == MVCC_OP_WATCH ? "WATCH" : "MANY");
+	logged |= 1u << opcode;
+}
+
 static enum behaviour falsify(const u8 *op, u32 op_len, u8 *result, u32 *len)
 {
 	const enum behaviour b = choose();
@@ -130,6 +194,9 @@ static enum behaviour falsify(const u8 *op, u32 op_len, u8 *result, u32 *len)
 	replace_text(result, *len);
 	if (op[0] != MVCC_MAGIC) {
 		result[*len - 1] ^= 1;
+	} else if ((op[1] & ~MVCC_SPARSE) >= MVCC_OP_VALUES && (op[1] & ~MVCC_SPARSE) <= MVCC_OP_MANY &&
+		   *len > 2) {
+		falsify_bulk(op, op_len, result, len, b);
 	} else if ((op[1] & ~MVCC_SPARSE) != MVCC_OP_EVENTS) {
 		falsify_result(op, op_len, result, *len);
 	} else if (*len >= EVENTS_HEAD) {

@@ -3,9 +3,12 @@
  * Makes a userspace replica slow: its disk, its processor, or only its proposals or its intake of
  * requests. Messages are recognized by their headers, which are never encrypted. A packet of several
  * datagrams shares the fate of its first, so the choice is exact only with pbftd --no-offload.
+ *
+ * It also delays and thins out the replies, as a long link to the clients would.
  */
 #include <errno.h>
 #include <netinet/in.h>
+#include <netinet/udp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -78,12 +81,12 @@ static void copy_message(struct msghdr *to, const struct msghdr *from, size_t le
 	}
 }
 
-static void hold(int fd, const struct msghdr *msg, size_t len, bool outgoing, u64 delay)
+static struct packet *hold(int fd, const struct msghdr *msg, size_t len, bool outgoing, u64 delay)
 {
 	struct packet *p = held_count < HELD_MAX ? malloc(sizeof(*p) + len) : NULL, **at = &held;
 
 	if (!p)
-		return;
+		return NULL;
 	*p = (struct packet){ .due = now_ns() + delay, .fd = fd, .outgoing = outgoing };
 	p->iov = (struct iovec){ p->data, len };
 	p->msg = (struct msghdr){
@@ -98,6 +101,44 @@ static void hold(int fd, const struct msghdr *msg, size_t len, bool outgoing, u6
 	*at = p;
 	held_count++;
 	count_delay();
+	return p;
+}
+
+static size_t length_of(const struct msghdr *msg)
+{
+	size_t len = 0;
+
+	for (size_t i = 0; i < msg->msg_iovlen; i++)
+		len += msg->msg_iov[i].iov_len;
+	return len;
+}
+
+/* Remove single datagrams from a GSO packet, which a real link would carry one by one. */
+static void lose_datagrams(struct packet *p)
+{
+	const size_t len = p->iov.iov_len;
+	size_t size = len;
+
+	for (struct cmsghdr *c = CMSG_FIRSTHDR(&p->msg); c; c = CMSG_NXTHDR(&p->msg, c))
+		if (c->cmsg_level == SOL_UDP && c->cmsg_type == UDP_SEGMENT)
+			size = *(u16 *)CMSG_DATA(c);
+	p->iov.iov_len = 0;
+	for (size_t at = 0; at < len; at += size) {
+		if (chance(control->reply_loss))
+			continue;
+		memmove(p->data + p->iov.iov_len, p->data + at, min(size, len - at));
+		p->iov.iov_len += min(size, len - at);
+	}
+}
+
+bool delay_reply(int fd, const struct msghdr *msg)
+{
+	const u64 delay = control->reply_ms * NSEC_PER_MSEC;
+	struct packet *p = delay ? hold(fd, msg, length_of(msg), true, delay) : NULL;
+
+	if (p)
+		lose_datagrams(p);
+	return delay;
 }
 
 static bool read_header(struct pbft_hdr *h, const struct msghdr *msg, size_t len)
@@ -112,14 +153,11 @@ static bool read_header(struct pbft_hdr *h, const struct msghdr *msg, size_t len
 bool delay_proposal(int fd, const struct msghdr *msg)
 {
 	struct pbft_hdr h;
-	size_t len = 0;
 
 	if (!control->proposal_ms || !read_header(&h, msg, msg->msg_iov->iov_len) ||
 	    (h.type != PBFT_PRE_PREPARE && h.type != PBFT_BATCH && h.type != PBFT_FRAGMENT))
 		return false;
-	for (size_t i = 0; i < msg->msg_iovlen; i++)
-		len += msg->msg_iov[i].iov_len;
-	hold(fd, msg, len, true, control->proposal_ms * NSEC_PER_MSEC);
+	hold(fd, msg, length_of(msg), true, control->proposal_ms * NSEC_PER_MSEC);
 	return true;
 }
 
@@ -150,7 +188,7 @@ static u64 intake_delay(const struct pbft_hdr *h)
 	return control->intake_grows ? growing_delay(h, delay) : delay;
 }
 
-/* Send the proposals of @fd that are due. Put its due requests into @msg, and return their number. */
+/* Send the packets of @fd that are due. Put its due requests into @msg, and return their number. */
 static int release(int fd, struct mmsghdr *msg, int room)
 {
 	struct packet **at = &held, *p;
@@ -162,7 +200,8 @@ static int release(int fd, struct mmsghdr *msg, int room)
 			continue;
 		}
 		if (p->outgoing) {
-			sendmsg(fd, &p->msg, MSG_DONTWAIT);
+			if (p->iov.iov_len)
+				sendmsg(fd, &p->msg, MSG_DONTWAIT);
 		} else if (p->iov.iov_len <= msg[count].msg_hdr.msg_iov->iov_len) {
 			copy_message(&msg[count].msg_hdr, &p->msg, p->iov.iov_len);
 			msg[count++].msg_len = p->iov.iov_len;

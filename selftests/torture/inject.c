@@ -96,7 +96,7 @@ static void __attribute__((constructor)) attach(void)
 	random_state = control->seed;
 }
 
-static bool chance(int64_t rate)
+bool chance(int64_t rate)
 {
 	uint64_t x;
 
@@ -218,11 +218,11 @@ int sendmmsg(int fd, struct mmsghdr *msg, unsigned int count, int flags)
 	for (unsigned int i = 0; control->cut == CUT_AFTER_REQUEST && i < count; i++)
 		if (((const uint8_t *)msg[i].msg_hdr.msg_iov->iov_base)[TYPE_OFFSET] == TYPE_REQUEST)
 			control->cut = CUT;
-	if (!control->loss[CLIENT_HOST] && !control->proposal_ms)
+	if (!control->loss[CLIENT_HOST] && !control->proposal_ms && !control->reply_ms)
 		return REAL(sendmmsg)(fd, msg, count, flags);
 	for (unsigned int i = 0; i < count; i++) {
 		if (host_of(msg[i].msg_hdr.msg_name) == CLIENT_HOST &&
-		    chance(control->loss[CLIENT_HOST]))
+		    (chance(control->loss[CLIENT_HOST]) || delay_reply(fd, &msg[i].msg_hdr)))
 			continue;
 		if (delay_proposal(fd, &msg[i].msg_hdr))
 			continue;

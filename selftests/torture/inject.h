@@ -35,6 +35,8 @@ struct control {
 	int64_t intake_ms;	/* each request is received this late */
 	int64_t intake_grows;	/* that delay begins small, and grows with each request of a client */
 	int64_t intake_client;	/* if not 0, other clients' own datagrams are punctual */
+	int64_t reply_ms;	/* each packet to a client leaves this late */
+	int64_t reply_loss;	/* then each of its datagrams is lost at this rate */
 	int64_t delayed;	/* counts the delays */
 	int64_t loss[HOSTS];
 };
@@ -43,7 +45,12 @@ struct control {
 
 extern volatile struct control *control;
 
+/* Return true at this rate. */
+bool chance(int64_t rate);
+
 void delay_flush(void);
+/* If replies must be late, keep a copy of @msg to send later, and return true. */
+bool delay_reply(int fd, const struct msghdr *msg);
 /* If @msg is a proposal that must be late, keep a copy to send later, and return true. */
 bool delay_proposal(int fd, const struct msghdr *msg);
 /*

@@ -17,6 +17,7 @@ from .machine import Machine
 from .maintenance import EXIT_TIMEOUT, hand_over, rolling_restart, snapshot  # noqa: F401
 from .monitor import Monitor
 from .plan import INIT
+from .transfer import transfer  # noqa: F401
 
 # Given the current members, returns the arguments for "pbftctl change", or None if no change is
 # needed any more.

@@ -26,6 +26,7 @@ class Watcher(threading.Thread):
         self.client = client
         self.log = Revisions()
         self.reached = 0
+        self.keeps = 0      # if not 0, the workloads compact no later revision
         self.failure: Optional[Exception] = None
         self.complete = threading.Event()       # the log has all events, and is checked
         self.workloads, self.finished = 0, itertools.count(1)
@@ -53,6 +54,10 @@ class Coordination(Workload):
         self._lease = 0
         watcher.workloads += 1
 
+    def keep_history(self, keep: bool) -> None:
+        """Make all these workloads stop or resume the compaction of new revisions."""
+        self._watcher.keeps = max(self._watcher.reached, 1) if keep else 0
+
     def step(self) -> None:
         if self._watcher.failure:
             raise self._watcher.failure
@@ -61,7 +66,7 @@ class Coordination(Workload):
             if dice < 0.15:
                 self._grant_or_renew(grant=dice < 0.05 or not self._lease)
             elif dice < 0.17:
-                self._pbft.compact(max(self._watcher.reached, 1))
+                self._pbft.compact(self._watcher.keeps or max(self._watcher.reached, 1))
             else:
                 self._transact()
         except pbft.Timeout as error:

@@ -16,12 +16,14 @@ os.environ.update(GRPC_ENABLE_FORK_SUPPORT="0", GRPC_VERBOSITY="NONE")
 import grpc                                                         # noqa: E402
 from etcd3.etcdrpc import rpc_pb2 as pb, rpc_pb2_grpc as stubs      # noqa: E402
 
-__all__ = ["EtcdClient", "Gateway", "grpc", "pb", "record_of", "translate"]
+__all__ = ["EtcdClient", "Gateway", "event_of", "grpc", "pb", "record_of", "translate",
+           "translate_for_stream"]
 
 ENDPOINT = "127.0.0.1:2379"
 # Each channel has a connection of its own, and a window that a slow reader soon fills.
 OPTIONS = {"enable_http_proxy": 0, "use_local_subchannel_pool": 1, "http2.bdp_probe": 0,
-           "initial_reconnect_backoff_ms": 100, "max_reconnect_backoff_ms": 200}
+           "initial_reconnect_backoff_ms": 100, "max_reconnect_backoff_ms": 200,
+           "max_receive_message_length": -1}
 
 
 class Gateway:
@@ -63,8 +65,18 @@ def translate(error: Any) -> Exception:
     return Failure(f"the gateway answers {error.code().name}: {error.details()}")
 
 
+def translate_for_stream(error: Any) -> Exception:
+    """A gateway that stops resets a stream that is not read."""
+    return Unknown(error.details()) if "RST_STREAM" in error.details() else translate(error)
+
+
 def record_of(kv: Any) -> pbft.Record:
     return pbft.Record(kv.key, kv.value, kv.create_revision, kv.mod_revision, kv.version, kv.lease)
+
+
+def event_of(e: Any) -> pbft.Event:
+    return pbft.Event(e.kv.key, e.kv.mod_revision, record_of(e.kv) if e.kv.version else None,
+                      record_of(e.prev_kv) if e.prev_kv.version else None)
 
 
 class EtcdClient:

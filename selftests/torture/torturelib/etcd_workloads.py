@@ -9,10 +9,10 @@ from typing import Any
 import pbft
 
 from .checkers import History
-from .clients import TIMEOUT, Unknown
+from .clients import TIMEOUT
 from .common import Failure
 from .coordination import PREFIX, Coordination, Watcher
-from .etcd_gateway import EtcdClient, Gateway, grpc, pb, record_of, translate
+from .etcd_gateway import EtcdClient, Gateway, event_of, grpc, pb, record_of, translate_for_stream
 from .plan import Plan
 from .revisions import Transaction
 from .workloads import Registers, Workload
@@ -124,19 +124,14 @@ class SlowWatch(Workload):
             response = next(self._responses)
         except grpc.RpcError as error:
             self._responses = None
-            # A gateway that stops resets a stream that is not read.
-            reset = "RST_STREAM" in error.details()
-            raise (Unknown(error.details()) if reset else translate(error)) from None
+            raise translate_for_stream(error) from None
         if response.compact_revision > stream.reached + 1:
             self._open(response.compact_revision)
         elif response.canceled:
             raise Failure(f"a watch after revision {stream.reached} is canceled: {response}")
         elif not response.created:
             stream.reached = response.header.revision
-            stream.events += [
-                pbft.Event(e.kv.key, e.kv.mod_revision, record_of(e.kv) if e.kv.version else None,
-                           record_of(e.prev_kv) if e.prev_kv.version else None)
-                for e in response.events]
+            stream.events += map(event_of, response.events)
 
     def verify(self) -> None:
         self._watcher.complete.wait()

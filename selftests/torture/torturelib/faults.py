@@ -139,6 +139,16 @@ class Faults:
         hosts = [CLIENT_HOST, *(machine.host for machine in self.cluster.machines)]
         self.cluster.network.add_loss([(a, b) for a in hosts for b in hosts if a != b], share)
 
+    def distance(self) -> None:
+        """Replies are late, and lose single fragments. A kernel replica's are only lost."""
+        delay, share = self.rng.choice((2, 10, 25)), self.rng.choice((0.01, 0.03))
+        self.monitor.log(f"replies are {delay} ms late, and {share:.0%} of datagrams are lost")
+        for machine in self.cluster.machines:
+            machine.injector.reply_ms, machine.injector.reply_loss = delay, int(share * ALWAYS)
+        self.cluster.network.add_loss([(machine.host, CLIENT_HOST)
+                                       for machine in self.cluster.machines if machine.in_kernel],
+                                      share)
+
     def all_clocks(self) -> None:
         if any(machine.in_kernel for machine in self.cluster.machines):
             self.exercised.discard("all-clocks")    # the test cannot step a kernel replica's clock

@@ -10,7 +10,8 @@ from pathlib import Path
 
 ALWAYS = 1_000_000      # rates are in parts per million
 CUT_AFTER_REQUEST, CUT = 1, 2   # values of Injector.cut
-DELAYS = ("flush_ms", "slowdown", "proposal_ms", "intake_ms", "intake_grows", "intake_client")
+DELAYS = ("flush_ms", "slowdown", "proposal_ms", "intake_ms", "intake_grows", "intake_client",
+          "reply_ms", "reply_loss")
 
 
 class Injector(ctypes.Structure):

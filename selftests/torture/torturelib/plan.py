@@ -34,11 +34,15 @@ DEFAULTS = {"mvcc", "byzantine", "read-only", "encrypt", "state-format-2", "admi
 INIT_OPTIONS = {"roles": 0.7, "upgrade": 0.4, "large-deletion": 0.4, "restore": 0.4}
 # In a last episode of this action, a replica catches up while a peer lies about the changes.
 LYING_PEER = "lying-peer"
+# In an episode of this action, clients read megabytes over a distance, beside a lying replica if
+# the fault model has one. It is costly, so it replaces another episode.
+TRANSFER, DISTANCE = "transfer", "distance"
 FEATURES = (INIT, *SERVICES, *MODELS, *OPTIONS, *INIT_OPTIONS, *FAULTS, *ACTIONS, EVIL,
-            LYING_PEER)
+            LYING_PEER, TRANSFER, DISTANCE)
 
 REQUIRES = {"replace-after": "administrators", "membership": "administrators", "cut-off": INIT,
             "invite": INIT, "all-clocks": INIT, LYING_PEER: "state-format-2",
+            TRANSFER: "mvcc", DISTANCE: "mvcc",
             **dict.fromkeys(INIT_OPTIONS, INIT)}
 CONFLICTS = (
     SERVICES, MODELS,
@@ -47,6 +51,7 @@ CONFLICTS = (
     (EVIL, "administrators"), (EVIL, "open-clients"),
     # Replicas of the old release diverge after an automatic replacement with open clients.
     ("old-release", "replace-after", "open-clients"),
+    ("full-store", TRANSFER), ("full-store", DISTANCE),
     ("old-release", "mvcc"), ("old-release", "encrypt"),
     ("state-format-2", "old-release"), ("state-format-2", "migration"),
     ("old-release", "shared-key"),      # that release has no sub-clients
@@ -56,7 +61,7 @@ CONFLICTS = (
 )
 EPISODES = 3
 # Seeds with the feature "upgrade" begin with one of these releases, if torture.py could build it.
-UPGRADED = ("a8125e34", "e3f5b443")
+UPGRADED = ("a8125e34", "e3f5b443", "64ce2b9e")
 
 
 @dataclass(frozen=True)
@@ -141,6 +146,14 @@ def _episode(rng: random.Random, features: set[str]) -> Episode:
     return Episode(tuple(name for name in FAULTS if name in faults), action, rng.getrandbits(32))
 
 
+def _add_transfer(rng: random.Random, features: set[str], episodes: list[Episode]) -> None:
+    """It comes last, so that the other episodes need not copy its data to new machines."""
+    if rng.random() < 0.4:
+        episodes.remove(next((e for e in episodes if e.action != "invite"), episodes[0]))
+        faults = ("wrong-results", DISTANCE) if "byzantine" in features else (DISTANCE,)
+        episodes.append(Episode(faults, TRANSFER, rng.getrandbits(32)))
+
+
 def make(seed: int) -> Plan:
     rng = random.Random(seed)
     features = _features(rng, init=seed % 2 == 0)
@@ -159,6 +172,8 @@ def make(seed: int) -> Plan:
         faults = rng.choice(((), (), ("kill",), ("pause",)))
         episodes.insert(rng.randint(0, EPISODES), Episode(faults, "invite", rng.getrandbits(32)))
         features |= {name for name, share in INIT_OPTIONS.items() if rng.random() < share}
+    if "mvcc" in features and compatible([*features, TRANSFER]):
+        _add_transfer(random.Random(f"{seed} {TRANSFER}"), features, episodes)
     if {"state-format-2", "byzantine"} <= features and rng.random() < 0.6:
         episodes.append(Episode((), LYING_PEER, rng.getrandbits(32)))
     return Plan(seed, frozenset(features), weights, tuple(episodes))
