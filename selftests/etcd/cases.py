@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 """Shared code of the Python tests of pbft-etcd. lib.sh turns the output of run() into TAP."""
+import os
 import queue
 import time
 import traceback
@@ -20,7 +21,7 @@ PROGRESS_REQUEST = b"\x1a\x00"
 def run(*cases: Callable[[], None]) -> None:
     """Run each function, and report it under the first line of its documentation."""
     for case in cases:
-        name = str(case.__doc__).splitlines()[0]
+        name = os.environ.get("CASE_PREFIX", "") + str(case.__doc__).splitlines()[0]
         try:
             case()
             print("pass", name, flush=True)

@@ -24,7 +24,7 @@ thread-progs := pbftd planted-pbftd
 thread-copies = $(filter-out pbftd,$(installed-progs)) lacking-host.so open-slow.so open-flood \
 	open-request-table
 # The tests take these from the ordinary build.
-sanitize-uses := fake-hosts.so faulty-daemon.so wrong-clock.so
+sanitize-uses := fake-hosts.so faulty-daemon.so wrong-clock.so wan-link
 
 $(B)/sanitize/%/fork.o: selftests/sanitizers/fork.c
 	rm -rf $(@D)/bin && mkdir -p $(@D)
