@@ -214,7 +214,8 @@ def etcd() -> list[Test]:
     fetch = f"flock {B}/check/fetch.lock sh -c 'scripts/fetch-kubernetes; scripts/fetch-etcd'"
     run = f"{fetch}; export PBFT_BIN=$(realpath {B}/bin);"
     return [*(one(f"etcd-{name}", f"{run} selftests/etcd/{name}.sh") for name in
-              ("differential", "migrate", "mirror", "patroni", "kubernetes", "kubeadm", "tenants")),
+              ("differential", "migrate", "mirror", "patroni", "kubernetes", "kubeadm", "tenants",
+               "large")),
             # This skips the tests of etcd's own members.
             Test("etcd-go-client", ["sh", "-c", f"{run} selftests/etcd/go-client.sh"],
                  final_skips=True),
