@@ -2,7 +2,7 @@
 kst := selftests/kselftest
 kst-progs := nl-refusals nl-events check-history evil-replica nl-fuzz udp-fuzz \
 	nl-daemon nl-userns nl-failnth nl-answers mod-failnth disk-log journal-crash \
-	alloc-sites no-memlock
+	alloc-sites no-memlock mvcc-crowd
 progs += $(kst-progs)
 
 .PHONY: kselftest-programs
