@@ -10,12 +10,14 @@
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 #include <netlink/genl/ctrl.h>
 #include <netlink/genl/genl.h>
 #include <netlink/errno.h>
 
 #include "control_socket.h"
+#include "module_files.h"
 #include "priv.h"
 #include "ring.h"
 
@@ -79,6 +81,16 @@ static void set_buffer(int fd, int force, int plain)
 		setsockopt(fd, SOL_SOCKET, plain, &size, sizeof(size));
 }
 
+static int no_family(struct pbft_nl *nl)
+{
+	char cause[PBFT_MODULE_CAUSE_MAX];
+	struct utsname system = { 0 };
+
+	uname(&system);
+	return pbft_nl_fail(nl, -ENOENT, "netlink family \"%s\" cannot be found: %s", PBFT_GENL_NAME,
+			    pbft_module_not_loaded("", system.release, cause));
+}
+
 static int resolve(struct pbft_nl *nl)
 {
 	int rc;
@@ -89,14 +101,8 @@ static int resolve(struct pbft_nl *nl)
 				    "cannot open a generic netlink socket: %s",
 				    nl_geterror(rc));
 	nl->family = genl_ctrl_resolve(nl->sk, PBFT_GENL_NAME);
-	/*
-	 * The module is probably not loaded, although libnl also returns this error if the kernel
-	 * had no memory for its reply.
-	 */
 	if (nl->family == -NLE_OBJ_NOTFOUND)
-		return pbft_nl_fail(nl, -ENOENT,
-				    "netlink family \"%s\" cannot be found: is the module loaded?",
-				    PBFT_GENL_NAME);
+		return no_family(nl);
 	if (nl->family < 0)
 		return pbft_nl_fail(nl, -EIO,
 				    "netlink family \"%s\" cannot be resolved: %s",

@@ -4,6 +4,7 @@
 
 #include "core/base/pace.h"
 #include "doctor.h"
+#include "lib/netlink/module_files.h"
 
 /* A journal flush counts as slow beyond this time, which is ten times that of a spinning disk. */
 #define FLUSH_SLOW	(100 * NSEC_PER_MSEC)
@@ -195,6 +196,16 @@ static void check_replaced(struct doctor *d, u32 id)
 		duration_text(le64_to_cpu(shown->allowance)).s);
 }
 
+/* Only this machine's files can be seen, so the others need a run of their own. */
+static void check_next_kernel(struct doctor *d)
+{
+	char text[PBFT_MODULE_CAUSE_MAX];
+
+	if (d->v->health.member[d->s->self].kernel && pbft_next_kernel_lacks_module("", text))
+		finding(d, WARNING, "next-kernel", d->s->self,
+			"Replica %u will not start after a reboot: %s", d->s->self, text);
+}
+
 void doctor_replicas(struct doctor *d)
 {
 	for_each_replica(i, d->answered) {
@@ -210,6 +221,7 @@ void doctor_replicas(struct doctor *d)
 	}
 	database(d);
 	check_non_voting(d);
+	check_next_kernel(d);
 	for (u32 i = 0; i < d->s->n; i++) {
 		check_misbehavior(d, i);
 		check_replaced(d, i);
