@@ -56,8 +56,8 @@ static void test_held(void)
 	for (i = 1; i < 100; i++)
 		peers_read(&p, PEERS_CLIENT, i);
 	full = peers_status(&p).memory;
-	ok(!p.out[PBFT_OUT_READ] && pbft_counters_get(p.core)->reads_held == 16 && full > before,
-	   "at most 16 READs are held behind a LOGGED operation");
+	ok(!p.out[PBFT_OUT_READ] && pbft_counters_get(p.core)->reads_held == 64 && full > before,
+	   "at most 64 READs are held behind a LOGGED operation");
 	p.now += p.cfg.t_base;
 	peers_read(&p, PEERS_CLIENT, 100);
 	ok(peers_status(&p).memory == full, "a new READ replaces an expired held READ");

@@ -87,8 +87,8 @@ static void test_bounds(void)
 	for (i = 2; i < 100; i++)
 		peers_read(&p, PEERS_CLIENT, i);
 	count = p.out[PBFT_OUT_READ];
-	ok(count == 16, "of a flood of READs, %u reach the application", count);
-	ok(pbft_counters_get(p.core)->reads_dropped == 100 - 16, "dropped READs are counted");
+	ok(count == 64, "of a flood of READs, %u reach the application", count);
+	ok(pbft_counters_get(p.core)->reads_dropped == 100 - 64, "dropped READs are counted");
 	p.now += p.cfg.t_base;
 	ok(asked(100), "the slots of unanswered READs are freed after a timeout");
 	peers_read(&p, PEERS_CLIENT + 1, 1);

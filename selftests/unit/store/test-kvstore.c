@@ -399,8 +399,8 @@ static void test_refusals(void)
 	if (truncate(test_path("c/data.mdb"), 16384))
 		diag("not truncated");
 	refused("c", TEST_CLUSTER, 1, 2, true, "damaged", "a truncated database is refused");
-	patch_file(test_path("b/data.mdb"), "PBFTKVDB\1", "PBFTKVDB\7");
-	refused("b", TEST_CLUSTER, 1, 1, false, "format 7",
+	patch_file(test_path("b/data.mdb"), "PBFTKVDB\1", "PBFTKVDB\77");
+	refused("b", TEST_CLUSTER, 1, 1, false, "format 63",
 		"a database of an unknown format is refused");
 }
 
