@@ -197,7 +197,7 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer, const 
 		const u32 index = pbft_frag_order(burst, count, i);
 
 		if (!places) {
-			/* The message's last fragment is shorter, and so has to end a GSO packet. */
+			/* The last fragment is shorter, and so has to end a GSO packet. */
 			places = 1;
 			while (places < FRAGMENTS_GSO && i + places < count &&
 			       pbft_frag_order(burst, count, i + places - 1) != count - 1)

@@ -56,8 +56,8 @@ u64 pbft_frag_id(const void *msg, u32 len);
 
 /*
  * Two replies to one READ have different headers and MACs if a batch has executed between them. So
- * that their fragments still add up, the id of a READ-REPLY has the upper half PBFT_FRAG_READ, then 16
- * bits of the result's digest, and then a tag by which the client finds the read.
+ * that their fragments still add up, the id of a READ-REPLY has the upper half PBFT_FRAG_READ, then
+ * 16 bits of the result's digest, and then a tag by which the client finds the read.
  */
 #define PBFT_FRAG_READ		0x52454144u
 
@@ -67,8 +67,8 @@ static inline u16 pbft_frag_read_tag(u32 client, u64 t)
 }
 
 /*
- * Return the index of the fragment that is sent as number @i of @count, in the sender's burst number
- * @burst. A short queue drops the end of every burst, so each begins elsewhere, and repetitions add up.
+ * Return the index of the fragment that is sent as number @i of @count, in burst number @burst. A
+ * short queue drops the end of every burst, so each begins elsewhere, and repetitions add up.
  * Fragment 0 stays first, because it tells a socket with several clients whose reply this is.
  */
 static inline u32 pbft_frag_order(u32 burst, u32 count, u32 i)
