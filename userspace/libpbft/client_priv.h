@@ -119,6 +119,7 @@ struct send_pace {
 	u64 gap;		/* the time for each datagram; 0: they leave in bursts */
 	u64 good_gap;		/* that of the last request that needed no repetition */
 	u64 hold_until;		/* @gap has been too short, and does not shrink before this time */
+	u64 lost_at;		/* when a request was last repeated */
 	u64 next_at;		/* when the next fragment may leave */
 	u32 bursts;		/* counts the repetitions */
 	bool busy;		/* a request may have fragments left to send */
@@ -489,6 +490,7 @@ void pbft_transport_flush(struct pbft_transport *t);
 void pbft_client_flush_slot(struct pbft_client *c, const struct slot *s);
 
 /* send_pace.c */
+u64 pbft_send_pace_gap(struct pbft_client *c, u64 now);
 /* The fragmented request in @s is about to be repeated, and will then wait for @timeout. */
 void pbft_send_pace_lost(struct pbft_client *c, const struct slot *s, u64 timeout, u64 now);
 /* The fragmented request in @s has got its result without a repetition. */

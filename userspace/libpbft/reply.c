@@ -322,8 +322,14 @@ static void out_of_order(struct pbft_client *c, struct slot *s, u64 seq, u64 now
 	for (t = c->oldest; t <= s->t; t++) {
 		struct slot *u = slot_of(c, t);
 
-		if (u->state == SLOT_SENT && u->last_sent <= sent)
-			pbft_client_transmit(c, u, now);
+		if (u->state != SLOT_SENT || u->last_sent > sent || u->paced.left)
+			continue;
+		/* This restarts the request's timer, which thus may never report the loss. */
+		if (t == c->oldest && u != s && slot_is_fragmented(c, u)) {
+			pbft_send_pace_lost(c, u, pbft_client_timeout(c), now);
+			u->to_all = true;
+		}
+		pbft_client_transmit(c, u, now);
 	}
 }
 

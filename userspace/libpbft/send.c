@@ -233,7 +233,7 @@ static void transmit_to(struct pbft_client *c, struct slot *s, u64 to, u64 now)
 		seal(c, s, s->replier);
 		s->sealed = true;
 	}
-	transmit_sealed(c, s, to, c->pace.gap);
+	transmit_sealed(c, s, to, pbft_send_pace_gap(c, now));
 }
 
 void pbft_client_ask_digests(struct pbft_client *c, struct slot *s)

@@ -4,8 +4,9 @@
  * datagrams, of which a short queue passes only the first few, however often it is repeated.
  *
  * A client sends bursts until a repetition has failed too. It then leaves a gap between datagrams,
- * which it derives from the retransmission timeout. So pacing adds less time than the client waits
- * anyway, also if the cause is random loss or a view change. Each success shortens the gap again.
+ * which it derives from the retransmission timeout. So with four replicas, pacing adds less time than
+ * the client waits anyway, also if the cause is random loss or a view change. Each success shortens the
+ * gap again, and it ends when the last loss is long past.
  */
 #include "client_priv.h"
 
@@ -15,11 +16,22 @@
 #define GAP_MIN		(NSEC_PER_MSEC / 250)	/* below this, the client returns to bursts */
 /* A client that wakes up late makes up for at most this time, which is the resolution of poll(). */
 #define CATCH_UP	NSEC_PER_MSEC
+#define FORGET_TIMEOUTS	10
+
+u64 pbft_send_pace_gap(struct pbft_client *c, u64 now)
+{
+	struct send_pace *p = &c->pace;
+
+	if (p->gap && !p->busy && now > p->lost_at + FORGET_TIMEOUTS * c->cluster->cfg.t_base)
+		*p = (struct send_pace){ .bursts = p->bursts };
+	return p->gap;
+}
 
 void pbft_send_pace_lost(struct pbft_client *c, const struct slot *s, u64 timeout, u64 now)
 {
 	struct send_pace *p = &c->pace;
 
+	p->lost_at = now;
 	if (p->good_gap > p->gap) {
 		p->gap = p->good_gap;
 		p->hold_until = now + c->cluster->cfg.t_base;

@@ -101,6 +101,22 @@ static void test_short_queues(void)
 	ok(write_large(20, 4) < 2 * 3200, "they also do on a slow link");
 	start(10, 15000, false);
 	ok(write_large(1, 1) < 2000, "a client's first request needs only one repetition");
+	start(10, 15000, false);
+	fk.send_out_of_order = true;
+	submit(SIZE);
+	submit(1);
+	ok(write_large(1, 1) < 3000, "a small request that overtakes a large one does not keep it from being paced");
+}
+
+static void suffer_outage(void)
+{
+	loss_percent = 100;
+	submit(SIZE);
+	for (const u64 end = fake_now + 3000 * MS; fake_now < end;)
+		step();
+	loss_percent = 0;
+	while (outstanding)
+		step();
 }
 
 static void test_cost(void)
@@ -110,15 +126,12 @@ static void test_cost(void)
 	start(0, 0, true);
 	healthy = write_large(20, 1);
 	ok(healthy <= 20 * 2, "requests are not paced on a good link");
-	loss_percent = 100;
-	submit(SIZE);
-	for (const u64 end = fake_now + 3000 * MS; fake_now < end;)
-		step();
-	loss_percent = 0;
-	while (outstanding)
-		step();
+	suffer_outage();
 	ok(write_large(20, 1) < 1000 && write_large(20, 1) <= healthy,
 	   "after an outage, pacing costs less than a second, and then nothing");
+	suffer_outage();
+	fake_now += 11000 * MS;
+	ok(write_large(20, 1) <= healthy, "an outage that is long past costs nothing");
 	start(0, 0, true);
 	loss_percent = 1;
 	ok(write_large(100, 1) < 100 * 5, "random loss of 1 percent does not slow requests to a paced rate");
