@@ -81,10 +81,11 @@ static void judge_window(struct pbft_xfer *x, u64 now)
 		x->wide_until = now + 10 * NARROW_TRIAL;
 	} else if (2 * x->lost > x->arrived && shared && now > x->wide_until) {
 		x->window = max(min(x->window, (u32)XFER_WINDOW_MIN) / 2, (u32)XFER_WINDOW_NARROW);
-	} else if (is_narrow(x) && !x->lost) {
+	} else if (is_narrow(x) && !pbft_has_survivor(&x->voters, x->losers)) {
 		x->window++;
 	}
 	x->judged_at = now;
+	x->senders = 0;
 	x->losers = 0;
 	x->arrived = 0;
 	x->lost = 0;
@@ -123,7 +124,7 @@ static void request_chunks(struct pbft_xfer *x, const struct xfer_job *j, u32 ch
  */
 static bool has_share(const struct pbft_xfer *x, u32 peer)
 {
-	return x->inflight < x->window || x->asked[peer] < x->window / x->choice;
+	return x->inflight < x->window || x->asked[peer] < max(x->window / x->choice, 1u);
 }
 
 static bool is_unrequested(const struct xfer_job *j, u32 chunk)
@@ -583,7 +584,8 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		return 0;
 	add_inflight(x, j, -1);
 	/* On a slow link many pages advance together, and none is complete for seconds. */
-	if (++x->arrived == FLOWING)
+	x->senders |= BIT_ULL(j->peer);
+	if (++x->arrived >= FLOWING && pbft_has_survivor(&x->voters, x->senders))
 		x->moved_at = now;
 	judge_window(x, now);
 	/*

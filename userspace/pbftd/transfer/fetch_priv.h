@@ -169,8 +169,8 @@ struct pbft_xfer {
 	u64 retry;		/* when to try again, if no peer could be asked */
 	u32 inflight, window;	/* chunks in flight, and their limit, which shrinks on loss */
 	u64 shrunk_at;		/* when the window was last reduced */
-	/* Since @judged_at: the chunks that have arrived, those that have not, and the latter's peers. */
-	u64 judged_at, losers;
+	/* Since @judged_at: the chunks that have arrived, those that have not, and the peers of each. */
+	u64 judged_at, senders, losers;
 	u32 arrived, lost;
 	u64 narrow_until, wide_until;	/* see judge_window() */
 	u32 asked[PBFT_N_MAX];	/* chunks in flight from each peer */
