@@ -301,8 +301,10 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 		.done = done, .arg = arg, .slot = -1, .candidates.limit = m->memory_limit,
 		.key_max = PBFT_MVCC_LONG_KEY_MAX,
 	};
-	if (rq->flags & PBFT_MVCC_PAGED)
-		c->arena.limit = min_t(size_t, c->arena.limit, PAGED_LIMIT);
+	if (rq->flags & PBFT_MVCC_PAGED) {
+		c->arena.limit = min_t(size_t, m->memory_limit, PAGED_LIMIT);
+		c->candidates.limit = c->arena.limit;
+	}
 	/*
 	 * After fork(), both processes have a copy of a call that is still queued, and only one may
 	 * send it. So the other does not get a new session until its copies have failed (fork.c).
@@ -370,4 +372,3 @@ int pbft_mvcc_call(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 
 		pbft_mvcc_response_free(o.response);
 	return err ?: o.err;
 }
-#define PAGED_LIMIT	(32 << 20)

@@ -118,7 +118,7 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 	int err;
 
 	if (!rq->type || rq->type > PBFT_MVCC_TXN || rq->flags & ~flags[rq->type] ||
-	    rq->sort > PBFT_MVCC_VALUE)
+	    rq->sort > PBFT_MVCC_VALUE || (depth && rq->flags & PBFT_MVCC_PAGED))
 		return -EINVAL;
 	mvcc_put(w, rq->type, 1);
 	mvcc_put(w, rq->type == PBFT_MVCC_RANGE ? mvcc_range_flags(rq) : rq->flags, 1);
