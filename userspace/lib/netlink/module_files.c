@@ -66,16 +66,16 @@ const char *pbft_module_not_loaded(const char *root, const char *release, char t
 {
 	if (has(root, "/sys/module/pbft", NULL, NULL))
 		return SAY("the module is being loaded or removed, or the kernel lacks memory. Try again, and read dmesg.");
-	if (has(root, "/proc/sys/kernel/modules_disabled", NULL, "1*"))
-		return SAY("kernel.modules_disabled forbids loading the module. Name pbft in /etc/modules-load.d, and reboot.");
 	if (!has(root, "/lib/modules/%s/modules.dep", release, NULL))
 		return SAY("the module is not loaded, and Linux %s has no modules here. In a container, load it on the host. After a kernel upgrade, reboot.",
 			   release);
 	if (not_built(root, release, ' ', text))
 		return text;
+	if (has(root, "/proc/sys/kernel/modules_disabled", NULL, "1*"))
+		return SAY("kernel.modules_disabled forbids loading the module. Name pbft in /etc/modules-load.d, and reboot.");
 	if (has(root, "{/etc,/run,/lib}/modprobe.d/*.conf", NULL, "@(blacklist|install|alias) *pbft*") ||
 	    has(root, "/proc/cmdline", NULL, "*blacklist=*([! ])pbft*"))
-		return SAY("a rule in modprobe.d or on the kernel's command line keeps the module from loading. Remove it, or run \"modprobe pbft\" at each boot.");
+		return SAY("a rule in modprobe.d or on the kernel's command line keeps the module from loading. Remove it.");
 	if (has(root, "/sys/module/module/parameters/sig_enforce", NULL, "Y*") ||
 	    has(root, "/sys/kernel/security/lockdown", NULL, "*\\[@(integrity|confidentiality)]*"))
 		return SAY("this kernel loads only modules whose signature it trusts. Run \"mokutil --import /var/lib/dkms/mok.pub\", and confirm that key in a reboot.");
