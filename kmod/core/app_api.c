@@ -81,7 +81,7 @@ void pbft_allow_tentative(struct pbft_core *c)
 	 * it would not save a message delay.
 	 */
 	c->tentative.allowed = c->bound && !c->cfg.crash_only;
-	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
+	pbft_trigger(c, PBFT_TRIGGER_VOTED);
 	pbft_finish_entry(c);
 }
 
@@ -126,6 +126,7 @@ static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *resu
 	if (!pbft_results_ok(s->cbatch, results, count))
 		return -EINVAL;
 	c->executed = s->head;
+	c->executed_after = max(c->executed_after, s->confirm_after);
 	pbft_schedule_executed(c, s->cbatch, results);
 	/* The proposer may be waiting for us, so do not leave this to the next PING. */
 	if (pbft_schedule_caught_up(c))
@@ -205,7 +206,7 @@ int pbft_executed(struct pbft_core *c, u64 now, u64 seq, const struct pbft_resul
 	pbft_trigger_executed(c);
 	/* The application may be idle now, and thus free for a tentative batch. */
 	if (c->tentative.allowed)
-		pbft_trigger(c, PBFT_TRIGGER_PREPARED);
+		pbft_trigger(c, PBFT_TRIGGER_VOTED);
 	pbft_finish_entry(c);
 	return err;
 }

@@ -341,11 +341,10 @@ void pbft_unbind(struct pbft_core *core);
  * pbft_allow_tentative() - declare that the bound application can undo a batch
  * @core: the replica
  *
- * Until it is unbound, the application may receive a batch by PBFT_OUT_TENTATIVE as soon as the
- * batch is prepared and all earlier ones have executed. Clients then get their results one message
- * delay earlier. PBFT_OUT_UNDO rolls the batch back, and PBFT_OUT_CONFIRM makes it final. The
- * application must not persist the batch before it is final: after a restart it must bind with the
- * state before that batch.
+ * Until it is unbound, the application may receive a batch by PBFT_OUT_TENTATIVE as soon as we
+ * vote for it and all earlier ones have executed. Clients get their results when it is prepared.
+ * PBFT_OUT_UNDO rolls the batch back, and PBFT_OUT_CONFIRM makes it final. The application must not
+ * persist the batch before it is final: after a restart it must bind with the state before it.
  */
 void pbft_allow_tentative(struct pbft_core *core);
 
@@ -371,6 +370,8 @@ void pbft_allow_logged(struct pbft_core *core, u64 space_until);
  * input may change the result.
  */
 bool pbft_app_awaited(const struct pbft_core *core);
+/* Is the application to execute a batch that is not prepared yet? Then our vote is more urgent. */
+bool pbft_app_ahead(const struct pbft_core *core);
 
 /*
  * A LOGGED reply tells a client that its request is committed, before the request executes. Return

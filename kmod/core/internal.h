@@ -270,6 +270,9 @@ struct pbft_core {
 	 * this bound to decide when READs are safe to answer again.
 	 */
 	u64 window_at;
+	/* Replies also wait for this many records, on which the commit of @executed rests. */
+	u64 executed_after;
+	u64 durable;		/* how many of the @persists the journal has written */
 	bool restoring;		/* replaying the journal: outputs are suppressed */
 	/* pbft_persist_all() is emitting the live journal records again, for a compaction. */
 	bool again;
@@ -300,6 +303,11 @@ struct pbft_core {
 static inline void pbft_trigger(struct pbft_core *c, enum pbft_trigger what)
 {
 	c->triggers |= BIT(what);
+}
+
+static inline void pbft_send_client(struct pbft_core *c, u32 client, struct pbft_buf *buf)
+{
+	pbft_send_client_after(c, c->executed_after, client, buf);
 }
 
 /* Schedule another attempt to accept the deferred (held) PRE-PREPARE at @seq. */

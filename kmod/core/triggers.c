@@ -33,7 +33,7 @@ enum due {
 	DUE_BEHIND,	/* start a state transfer if we are too far behind our peers */
 	DUE_LOGGED,	/* tell clients that their requests are committed */
 	DUE_READS,	/* run READs that were waiting for a batch to execute */
-	DUE_DELIVER,	/* pass committed or prepared batches to the application */
+	DUE_DELIVER,	/* pass committed or tentative batches to the application */
 	DUE_FETCH,	/* fetch missing batches */
 	DUE_TRIM,	/* take memory from the client keys that hold most */
 };
@@ -53,7 +53,7 @@ static const u16 follows[PBFT_TRIGGER_MAX] = {
 	[PBFT_TRIGGER_ENTRY]	= DUE(ENTRIES),
 	[PBFT_TRIGGER_BATCH]	= DUE(NEW_VIEW) | DUE(ENTRIES),
 	[PBFT_TRIGGER_WANT]	= DUE(FETCH),
-	[PBFT_TRIGGER_PREPARED]	= DUE(DELIVER),
+	[PBFT_TRIGGER_VOTED]	= DUE(DELIVER),
 	[PBFT_TRIGGER_COMMITTED]	= DUE(COMMITTED) | DUE(DELIVER),
 	[PBFT_TRIGGER_LOGGED_OP]	= DUE(LOGGED),
 	[PBFT_TRIGGER_EXECUTED]	= DUE(LOGGED) | DUE(READS),

@@ -27,7 +27,7 @@ enum pbft_trigger {
 	PBFT_TRIGGER_ENTRY,	/* a PREPARE arrived for a batch that the NEW-VIEW lists */
 	PBFT_TRIGGER_BATCH,	/* a batch that we were fetching has arrived */
 	PBFT_TRIGGER_WANT,		/* a batch is missing and must be fetched */
-	PBFT_TRIGGER_PREPARED,	/* a batch is prepared and may execute tentatively */
+	PBFT_TRIGGER_VOTED,	/* a batch has our vote, and may execute tentatively */
 	/* A slot has committed, or the missing batch of a committed slot has arrived. */
 	PBFT_TRIGGER_COMMITTED,
 	/* A request has committed whose client asked for a reply on commit (LOGGED). */

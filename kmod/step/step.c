@@ -237,13 +237,24 @@ struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now)
 	return inst->core;
 }
 
+static void wake_daemon(struct pbft_instance *inst, struct pbft_delivery *delivery)
+{
+	bool deliver;
+
+	spin_lock(&inst->lock);
+	deliver = inst->core && pbft_daemon_take(inst, delivery);
+	spin_unlock(&inst->lock);
+	if (deliver)
+		pbft_daemon_deliver(inst, delivery);
+}
+
 void pbft_unlock_and_act(struct pbft_instance *inst)
 	__releases(&inst->lock)
 {
 	struct pbft_delivery delivery;
 	struct send_list sends;
 	u32 answered = 0, len = 0;
-	bool deliver = false;
+	bool deliver = false, later = false;
 
 	sends_init(&sends);
 	if (inst->core) {
@@ -257,14 +268,20 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 		pbft_gso_schedule(inst);
 		pbft_monitor_step(inst->monitor, inst->core);
 		update_timer(inst, inst->now);
-		deliver = pbft_daemon_take(inst, &delivery);
+		later = sends.count && inst->daemon.added && pbft_app_ahead(inst->core);
+		deliver = !later && pbft_daemon_take(inst, &delivery);
 	}
 	pbft_charge_to(inst->outer_memcg);
 	spin_unlock(&inst->lock);
-	/* Wake the daemon first, so that it executes while we send to the network. */
+	/*
+	 * Wake the daemon first, so that it executes while we send to the network. But the replies
+	 * of a batch that is not prepared wait for the votes anyway, so then our vote goes first.
+	 */
 	if (deliver)
 		pbft_daemon_deliver(inst, &delivery);
 	send_all(inst, &sends);
+	if (later)
+		wake_daemon(inst, &delivery);
 	local_bh_enable();
 }
 

@@ -2,8 +2,8 @@
 /*
  * The output-commit queue holds back the core's outputs, such as messages, until the journal
  * records that they depend on are durable. Each output states how many records it waits for
- * (pbft_out.after). So no COMMIT, execution or reply depends on anything that a crash could undo,
- * although the core counts its own votes at once.
+ * (pbft_out.after). So no COMMIT, final execution or reply depends on anything that a crash could
+ * undo, although the core counts its own votes at once.
  *
  * A PRE-PREPARE or PREPARE need not always wait for its own record. A PBFT_REC_EARLY record can
  * exempt a range of sequence numbers, and the vote then waits for that record instead

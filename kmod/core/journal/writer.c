@@ -90,8 +90,11 @@ int pbft_durable_sync(struct pbft_durable *d)
 
 void pbft_durable_release(struct pbft_durable *d)
 {
-	d->host.enter(d->host.arg);
+	struct pbft_core *core = d->host.enter(d->host.arg);
+
 	pbft_output_queue_durable(&d->outq, d->upto);
+	if (core)
+		core->durable = d->outq.durable;
 	d->shown = d->journal.stats;
 	d->shown.used = d->journal.end - d->journal.start;
 	d->shown.size = d->journal.size;

@@ -140,13 +140,13 @@ static void check_prepared(struct pbft_core *c, struct pbft_slot *s)
 	s->p_d = s->d;
 	pbft_persist(c, PBFT_REC_PREPARED, s->seq, c->view, &s->d, NULL, NULL);
 	s->p_at = c->persists;
+	if (s->seq == c->tentative.seq)
+		pbft_tentative_reply(c, s);	/* first, because a client waits for it */
 	send_vote(c, PBFT_COMMIT, s);
 	s->commit[c->self] = s->d;
 	s->commit_seen |= BIT_ULL(c->self);
 	s->commit_ok |= BIT_ULL(c->self);
 	check_committed(c, s);
-	if (c->tentative.allowed)
-		pbft_trigger(c, PBFT_TRIGGER_PREPARED);
 }
 
 void pbft_vote_marks_get(const struct pbft_core *c, struct pbft_vote_marks *at)
@@ -320,6 +320,8 @@ static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_
 	c->cnt.early += early;
 	pbft_q_add(s, &s->d, c->view, s->batch);
 	s->voted = true;
+	if (c->tentative.allowed)
+		pbft_trigger(c, PBFT_TRIGGER_VOTED);
 	pbft_persist(c, PBFT_REC_PRE_PREPARED, s->seq, c->view, &s->d, s->batch, NULL);
 	s->active = c->now;
 	if (pre_prepare)

@@ -49,7 +49,8 @@ void pbft_tentative_next(struct pbft_core *c);
  * Is the batch that committed in slot @s the one that we executed tentatively? If not, undo the
  * tentative batch. Call this only while a tentative batch exists (c->tentative.seq is set).
  */
-bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s);
+bool pbft_tentative_final(struct pbft_core *c, struct pbft_slot *s);
+void pbft_tentative_reply(struct pbft_core *c, const struct pbft_slot *s);
 void pbft_tentative_delays_read(struct pbft_core *c, u64 arrived);
 int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *results, u32 count);
 
@@ -162,8 +163,11 @@ u32 pbft_reply_wanted(const struct pbft_core *c, u8 replier, u32 len);
 struct pbft_buf *pbft_reply_build(struct pbft_core *c, const struct pbft_batch_item *it,
 				  u64 seq, const struct pbft_result *res,
 				  const struct pbft_digest *digest);
-/* Send our REPLY to request @it, with only the digest if another replica sends the result. */
-void pbft_reply_send(struct pbft_core *c, const struct pbft_batch_item *it,
+/*
+ * Send our REPLY to request @it once @after journal records are durable. It has only the digest if
+ * another replica sends the result.
+ */
+void pbft_reply_send(struct pbft_core *c, u64 after, const struct pbft_batch_item *it,
 		     struct pbft_buf *reply);
 /* Resend a cached reply to a client that has retransmitted its request. */
 void pbft_reply_resend(struct pbft_core *c, u32 client, const struct pbft_buf *kept, u8 replier);

@@ -218,18 +218,26 @@ void pbft_reads_due(struct pbft_core *c)
 }
 
 /*
- * Send the application's answer @ans. It may come from the tentative batch after c->executed. An
- * application also reports 0 in ans->since for results that can never change once they exist, such
- * as a log's entries. Those may stem from the tentative batch, so 0 proves nothing.
+ * Send the application's answer @ans. Its last batch may be tentative, or committed by a vote of
+ * ours that is not durable yet. A result that this batch has not changed is sent at once, as valid
+ * up to the batch before. An application also reports 0 in ans->since for results that can never
+ * change once they exist, such as a log's entries. Those may stem from the last batch, so 0 proves
+ * nothing.
  */
 static void reply(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending_read *r,
 		  const struct pbft_read_answer *ans, u64 arrived)
 {
-	const bool waits = ans->seq > c->executed.seq && (ans->since == ans->seq || !ans->since);
-	struct pbft_buf *buf = build_reply(c, cl, r, ans, waits ? ans->seq : c->executed.seq);
+	const bool tentative = ans->seq > c->executed.seq;
+	const bool is_older = (tentative || c->executed_after > c->durable) &&
+			      ans->since < ans->seq && ans->since;
+	struct pbft_buf *buf = build_reply(c, cl, r, ans, ans->seq - is_older);
 
 	c->cnt.reads++;
-	if (!waits || !buf) {
+	if (is_older) {
+		pbft_send_client_after(c, 0, cl->id, buf);
+		return;
+	}
+	if (!tentative || !buf) {
 		pbft_send_client(c, cl->id, buf);
 		return;
 	}

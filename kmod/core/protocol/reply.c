@@ -82,15 +82,15 @@ static struct pbft_buf *reply_copy(struct pbft_core *c, const struct pbft_buf *k
 	return buf;
 }
 
-void pbft_reply_send(struct pbft_core *c, const struct pbft_batch_item *it,
+void pbft_reply_send(struct pbft_core *c, u64 after, const struct pbft_batch_item *it,
 		     struct pbft_buf *reply)
 {
 	u32 len = le32_to_cpu(((const struct pbft_reply *)reply->data)->full_len);
 
 	if (pbft_reply_wanted(c, it->msg->replier, len) == len)
-		pbft_send_client(c, it->client, pbft_buf_get(reply));
+		pbft_send_client_after(c, after, it->client, pbft_buf_get(reply));
 	else
-		pbft_send_client(c, it->client, reply_copy(c, reply, 0));
+		pbft_send_client_after(c, after, it->client, reply_copy(c, reply, 0));
 }
 
 /* Resend the cached REPLY @kept. Its batch has committed, so clear PBFT_REPLY_TENTATIVE. */
@@ -168,7 +168,7 @@ void pbft_reply_to(struct pbft_core *c, const struct pbft_batch_item *it, u64 se
 	reply = pbft_reply_build(c, it, seq, res, NULL);
 	c->cnt.replies++;
 	if (reply)
-		pbft_reply_send(c, it, reply);
+		pbft_reply_send(c, c->executed_after, it, reply);
 	else
 		c->cnt.out_dropped++;
 	pbft_replied(c, it, seq, res->status, reply);

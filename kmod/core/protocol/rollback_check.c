@@ -233,7 +233,7 @@ static void resume(struct pbft_core *c)
 	if (!c->cfg.turn && !c->pending && pbft_is_primary(c) &&
 	    pbft_vote_lost(c, c->early.lost_up_to))
 		pbft_request_view(c, c->view + 1);
-	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
+	pbft_trigger(c, PBFT_TRIGGER_VOTED);
 	pbft_trigger(c, PBFT_TRIGGER_ENTERED);
 }
 

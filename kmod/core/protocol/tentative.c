@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Tentative execution (protocol.rst, "Tentative execution"; section 5.1 of the paper). The
- * application gets a batch as soon as it is prepared and all earlier ones are committed. Clients
- * accept a quorum of tentative replies from one view, because the batch is then prepared by a
- * quorum and every later view orders it again. A replica that leaves the view undoes the batch
- * anyway, because it cannot know whether such a quorum exists.
+ * application gets a batch as soon as we vote for it and all earlier ones are committed. Its
+ * replies leave when it is prepared. Clients accept a quorum of tentative replies from one view,
+ * because the batch is then prepared by a quorum and every later view orders it again. A replica
+ * that leaves the view undoes the batch anyway, because it cannot know whether there is a quorum.
  *
  * A tentative batch does not count as executed until it is committed. Until then sessions, cached
  * replies and the log head do not change.
  *
- * Like a committed batch, a tentative one waits until our PREPARED record is durable. If it
- * executed during that flush, READs of what it changes would have to wait for the disk.
+ * The batch executes while the PREPAREs travel and the journal is flushed. Nothing that shows its
+ * results leaves before our PREPARED record is durable.
  */
 #include "core/internal.h"
 
@@ -37,13 +37,13 @@ static struct pbft_slot *candidate(struct pbft_core *c)
 	    c->executed.seq != c->delivered.seq || c->delivered.seq < c->tentative.paused_until)
 		return NULL;
 	s = pbft_slot(c, c->delivered.seq + 1);
-	return s && s->prepared && s->batch && !s->committed && has_result_awaited(c, s->batch) ?
+	return s && s->voted && s->batch && !s->committed && has_result_awaited(c, s->batch) ?
 		       s : NULL;
 }
 
 /*
- * Have the application execute the next prepared batch before it commits. The application can undo
- * the batch if it does not commit.
+ * Have the application execute the next batch before it commits. The application can undo the
+ * batch if it does not commit.
  */
 void pbft_tentative_next(struct pbft_core *c)
 {
@@ -59,9 +59,15 @@ void pbft_tentative_next(struct pbft_core *c)
 	a->batch = pbft_batch_get(s->batch);
 	a->head = c->delivered;
 	a->answered = false;
+	a->replied = false;
 	pbft_head_next(&a->head, &a->d, a->batch);
 	c->cnt.tentative++;
-	pbft_apply(c, PBFT_OUT_TENTATIVE, &a->head, &a->d, a->batch, pbft_slot_after(c, s));
+	pbft_apply(c, PBFT_OUT_TENTATIVE, &a->head, &a->d, a->batch, 0);
+}
+
+bool pbft_app_ahead(const struct pbft_core *c)
+{
+	return c->tentative.seq > c->prepared && !c->tentative.answered;
 }
 
 /*
@@ -77,11 +83,7 @@ void pbft_tentative_delays_read(struct pbft_core *c, u64 arrived)
 
 /* ---- tentative replies ---------------------------------------------------- */
 
-/*
- * Build the reply to a tentatively executed request, and send it. Hold back a rejection, such as
- * PBFT_ST_OUT_OF_ORDER, until the batch commits, because the client would treat the rejection as
- * final. Rejections are too rare for that delay to matter.
- */
+/* Build the reply to a tentatively executed request. */
 static struct pbft_buf *answer(struct pbft_core *c, const struct pbft_batch_item *it,
 			       u64 seq, const struct pbft_result *res)
 {
@@ -91,13 +93,29 @@ static struct pbft_buf *answer(struct pbft_core *c, const struct pbft_batch_item
 		return NULL;
 	reply = pbft_reply_build(c, it, seq, res, NULL);
 	c->cnt.replies++;
-	if (!reply) {
+	if (!reply)
 		c->cnt.out_dropped++;
-	} else if (pbft_status_executed(res->status)) {
+	else if (pbft_status_executed(res->status))
 		((struct pbft_reply *)reply->data)->flags |= PBFT_REPLY_TENTATIVE;
-		pbft_reply_send(c, it, reply);
-	}
 	return reply;
+}
+
+/*
+ * Send the replies of the tentative batch, whose slot is @s, if it has both executed and prepared.
+ * Hold back a rejection, such as PBFT_ST_OUT_OF_ORDER, until the batch commits, because the client
+ * would treat it as final. Rejections are too rare for that delay to matter.
+ */
+void pbft_tentative_reply(struct pbft_core *c, const struct pbft_slot *s)
+{
+	struct pbft_tentative *a = &c->tentative;
+	u32 i;
+
+	if (!a->answered || !s || !s->prepared || !pbft_digest_eq(&s->d, &a->d))
+		return;
+	a->replied = true;
+	for (i = 0; i < a->batch->count; i++)
+		if (a->answers[i].reply && pbft_status_executed(a->answers[i].status))
+			pbft_reply_send(c, s->p_at, &a->batch->items[i], a->answers[i].reply);
 }
 
 int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *results,
@@ -119,6 +137,7 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 		a->answers[i].status = results[i].status;
 		a->answers[i].reply = answer(c, &a->batch->items[i], a->seq, &results[i]);
 	}
+	pbft_tentative_reply(c, pbft_slot(c, a->seq));
 	return 0;
 }
 
@@ -126,14 +145,15 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 
 /*
  * The tentative batch has committed. Count it as executed, cache its replies, and send the
- * rejections that answer() held back.
+ * replies that have not left yet.
  */
-static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
+static void answer_final(struct pbft_core *c, struct pbft_tentative *a, u64 after)
 {
 	u32 i;
 
 	c->answered = a->seq;
 	c->executed = a->head;
+	c->executed_after = max(c->executed_after, after);
 	pbft_trigger_executed(c);
 	for (i = 0; i < a->batch->count; i++) {
 		const struct pbft_batch_item *it = &a->batch->items[i];
@@ -141,8 +161,10 @@ static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
 		u8 status = a->answers[i].status;
 
 		a->answers[i].reply = NULL;
-		if (reply && !pbft_status_executed(status))
-			pbft_reply_send(c, it, reply);
+		if (reply && !a->replied)
+			((struct pbft_reply *)reply->data)->flags &= ~PBFT_REPLY_TENTATIVE;
+		if (reply && (!a->replied || !pbft_status_executed(status)))
+			pbft_reply_send(c, c->executed_after, it, reply);
 		pbft_replied(c, it, a->seq, status, reply);
 	}
 }
@@ -152,7 +174,7 @@ static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
  * If the two batches are the same, return true. If they differ, undo the tentative batch and return
  * false.
  */
-bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s)
+bool pbft_tentative_final(struct pbft_core *c, struct pbft_slot *s)
 {
 	struct pbft_tentative *a = &c->tentative;
 
@@ -160,9 +182,11 @@ bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s)
 		pbft_tentative_undo(c);
 		return false;
 	}
-	pbft_emit_task(c, PBFT_OUT_CONFIRM, a->seq);
+	/* The commit may count our own COMMIT, so all that depends on it waits for that record. */
+	s->confirm_after = pbft_slot_after(c, s);
+	pbft_apply(c, PBFT_OUT_CONFIRM, &a->head, &a->d, NULL, s->confirm_after);
 	if (a->answered)
-		answer_final(c, a);
+		answer_final(c, a, s->confirm_after);
 	pbft_tentative_clear(a);
 	return true;
 }

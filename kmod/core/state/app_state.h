@@ -6,7 +6,7 @@
 #include "batch.h"
 #include "checkpoint.h"
 
-/* A batch that the application has been given while it is prepared but not yet committed. */
+/* A batch that the application has been given after our vote for it, but before its commit. */
 struct pbft_tentative {
 	bool allowed;		/* the application can undo a batch */
 	u64 seq;		/* sequence number of the batch; 0: there is none */
@@ -14,6 +14,7 @@ struct pbft_tentative {
 	struct pbft_batch *batch;
 	struct pbft_log_head head;	/* the log position after the batch */
 	bool answered;
+	bool replied;		/* the tentative replies have been sent */
 	struct {
 		u8 status;
 		struct pbft_buf *reply;	/* the REPLY to this request; NULL if out of memory */
@@ -23,14 +24,14 @@ struct pbft_tentative {
 	 * Those results will still arrive and must be discarded. 0: none.
 	 */
 	u64 owed;
-	u64 began;		/* when the batch was prepared and its predecessors had executed */
+	u64 began;		/* when the application was given the batch */
 	u64 paused_until;	/* no batch up to this one executes tentatively */
 };
 
 /*
- * Ask the application to execute @batch. @type is PBFT_OUT_APPLY or PBFT_OUT_TENTATIVE, and @head
- * is the log position after the batch. The host delays the request until @after journal records are
- * durable: see pbft_slot_after().
+ * Ask the application to execute @batch. @type is PBFT_OUT_APPLY, PBFT_OUT_TENTATIVE or
+ * PBFT_OUT_CONFIRM, and @head is the log position after the batch. The host delays the request
+ * until @after journal records are durable: see pbft_slot_after().
  */
 void pbft_apply(struct pbft_core *c, u8 type, const struct pbft_log_head *head,
 		const struct pbft_digest *d, struct pbft_batch *batch, u64 after);

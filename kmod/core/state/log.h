@@ -69,6 +69,8 @@ struct pbft_slot {
 	/* Indexed by replica id: the digest that its COMMITTED message reports as committed. */
 	struct pbft_digest *proof;
 	struct pbft_log_head head;	/* log position after this batch; valid if @delivered */
+	/* If the batch was delivered by PBFT_OUT_CONFIRM, the records for which that waits. */
+	u64 confirm_after;
 
 	/* The digest of a batch that we are fetching from peers. Valid if @want is set. */
 	struct pbft_digest want_d;
@@ -120,7 +122,7 @@ void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbf
 /* Attach the committed batch to the slot if it has arrived by now. */
 void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s);
 /*
- * Return how many journal records must be durable before we execute or answer the slot's batch, so
+ * Return how many journal records must be durable before the slot's batch is final or answered, so
  * that a crash cannot undo our vote for it. If we prepared the batch in this view, that is all
  * records up to its PREPARED record. If not, it is all records so far.
  */

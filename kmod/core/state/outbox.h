@@ -23,20 +23,15 @@ struct pbft_buf *pbft_msg(struct pbft_core *c, u8 type, u32 len, u64 view, u64 s
  * Send @buf to the replicas in @to, once all journal records so far are durable. All send functions
  * take over the reference on @buf. If @buf is NULL, the message counts as lost.
  *
- * A reply to a client (pbft_send_client()) need not wait that long, because its batch has already
- * waited for the journal. The reply waits only for the record that last moved our log window. After
- * a restart, pbft_read_floor_raise() can thus assume that we have not replied for any batch beyond
+ * A reply to a client (pbft_send_client()) need not wait that long. It waits for the records on
+ * which the last executed batch rests, and for the one that last moved our log window. After a
+ * restart, pbft_read_floor_raise() can thus assume that we have not replied for any batch beyond
  * the window that the journal shows.
  */
 void pbft_send(struct pbft_core *c, u64 to, u8 auth, struct pbft_buf *buf);
 /* The next two functions send as soon as the first @after journal records are durable. */
 void pbft_send_after(struct pbft_core *c, u64 after, u64 to, u8 auth, struct pbft_buf *buf);
 void pbft_send_client_after(struct pbft_core *c, u64 after, u32 client, struct pbft_buf *buf);
-
-static inline void pbft_send_client(struct pbft_core *c, u32 client, struct pbft_buf *buf)
-{
-	pbft_send_client_after(c, 0, client, buf);
-}
 
 void pbft_event(struct pbft_core *c, u8 code, u64 seq, u32 who);
 /* Emit a task that only names a batch, such as PBFT_OUT_UNDO, without waiting for the journal. */

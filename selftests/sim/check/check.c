@@ -193,6 +193,15 @@ static void check_reply_seq(struct sim_node *node, const struct pbft_reply *m)
 	    seq > max(gn->h_persisted, gn->ck_persisted) + node->sim->plan.cfg.l)
 		sim_violation(node->sim, "25 durable reply: replica %u answers from batch %llu; durable are h = %llu and its checkpoint at %llu",
 			      node->id, llu(seq), llu(gn->h_persisted), llu(gn->ck_persisted));
+	/* The checker learns of a vote only when its record is durable. */
+	if (m->flags & PBFT_REPLY_TENTATIVE) {
+		if (!checker_vote(node->sim->checker, node->id, CHECKER_P, le64_to_cpu(m->hdr.view),
+				  seq)->node)
+			sim_violation(node->sim, "25 durable reply: replica %u answers from batch %llu without a durable PREPARED record",
+				      node->id, llu(seq));
+	} else if (seq && m->status != PBFT_ST_ORDER) {
+		check_committed(node, seq);
+	}
 }
 
 static void sent_reply(struct sim_node *node, const struct pbft_reply *m)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tests tentative execution, in which the application executes a batch that is prepared but not yet
+ * Tests tentative execution, in which the application executes a batch that is not yet
  * committed: when the core starts it, replies for it, makes it final, and undoes it.
  */
 #include "../alloc.h"
@@ -113,6 +113,25 @@ static void test_late_answer(void)
 	   "a tentative batch that commits before its result is not applied again");
 	ok(!execute(2) && executed() == 2 && p.sent[PBFT_REPLY] == 1 && !p.reply.flags,
 	   "the reply is final if the batch has committed before its result");
+	peers_stop(&p);
+}
+
+/* The batch executes at our vote. It then prepares here if @prepares, or else only at the others. */
+static void test_at_vote(bool prepares)
+{
+	struct peers_batch b = peers_one(1, 1);
+
+	start(0);
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
+	ok(p.out[PBFT_OUT_TENTATIVE] == 1 && pbft_app_ahead(p.core), "a batch executes at our vote");
+	ok(!execute(1) && !p.sent[PBFT_REPLY], "its reply is kept");
+	if (prepares) {
+		prepare(&b);
+		ok(p.sent[PBFT_REPLY] == 1 && tentative_reply(1), "it leaves when the batch prepares");
+	}
+	commit(&b);
+	ok(executed() == 1 && p.sent[PBFT_REPLY] == 1 && tentative_reply(1) == prepares,
+	   prepares ? "the commit sends no second one" : "the commit sends it as a final reply");
 	peers_stop(&p);
 }
 
@@ -456,6 +475,8 @@ int main(void)
 	test_off();
 	test_kept();
 	test_late_answer();
+	test_at_vote(true);
+	test_at_vote(false);
 	test_one_at_a_time();
 	test_undone(true);
 	test_undone(false);
