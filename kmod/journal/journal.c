@@ -196,7 +196,7 @@ out_free:
 
 int __init pbft_journal_init(void)
 {
-	disk_wq = alloc_workqueue("pbft-journal", WQ_UNBOUND | WQ_FREEZABLE, 0);
+	disk_wq = alloc_workqueue("pbft-journal", WQ_UNBOUND | WQ_FREEZABLE | WQ_SYSFS, 0);
 	return disk_wq ? 0 : -ENOMEM;
 }
 

@@ -157,7 +157,9 @@ static int run(const struct pbft_traffic *t, struct scatterlist *sg, u32 len, co
 	aead_request_set_callback(req, 0, NULL, NULL);
 	aead_request_set_ad(req, sizeof(struct pbft_hdr));
 	aead_request_set_crypt(req, sg, sg, len, iv);
+	local_bh_disable();	/* so that no softirq finds the FPU in use: see sha256.c */
 	err = encrypt ? crypto_aead_encrypt(req) : crypto_aead_decrypt(req);
+	local_bh_enable();
 	if (req != &on_stack)
 		aead_request_free(req);
 	return err;

@@ -4,11 +4,39 @@
  * any. All callers share one transform, because an unkeyed transform has no state.
  */
 #include <crypto/hash.h>
+#include <linux/bottom_half.h>
 #include <linux/err.h>
 #include "core/base/hash.h"
 #include "sha256.h"
 
+/* This bounds the time for which we turn bottom halves off: some 60 us without SHA instructions. */
+#define PIECE	16384
+
 static struct crypto_shash *sha256_tfm;
+
+/*
+ * Hash @iov, and finish the digest unless @out is NULL. Bottom halves are off meanwhile. Before
+ * Linux 6.15, a softirq that interrupts a user of the FPU cannot use it too, and would decrypt and
+ * hash all its datagrams with generic code.
+ */
+static int hash_pieces(struct shash_desc *desc, const struct pbft_iov *iov, u8 *out)
+{
+	const u8 *data = iov->base;
+	size_t left = iov->len;
+	int err;
+
+	do {
+		const size_t len = min_t(size_t, left, PIECE);
+
+		left -= len;
+		local_bh_disable();
+		err = out && !left ? crypto_shash_finup(desc, data, len, out) :
+				     crypto_shash_update(desc, data, len);
+		local_bh_enable();
+		data += len;
+	} while (!err && left);
+	return err;
+}
 
 void pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov,
 	       unsigned int cnt)
@@ -19,10 +47,8 @@ void pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov,
 
 	desc->tfm = sha256_tfm;
 	err = crypto_shash_init(desc);
-	for (i = 0; !err && i + 1 < cnt; i++)
-		err = crypto_shash_update(desc, iov[i].base, iov[i].len);
-	if (!err)
-		err = crypto_shash_finup(desc, iov[i].base, iov[i].len, out->b);
+	for (i = 0; !err && i < cnt; i++)
+		err = hash_pieces(desc, &iov[i], i + 1 == cnt ? out->b : NULL);
 	/*
 	 * A synchronous unkeyed hash does not fail. If it ever did, the resulting digest would
 	 * match no other replica's, so this replica's vote would not count, which is safe.

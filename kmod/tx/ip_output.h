@@ -6,6 +6,7 @@
 #ifndef PBFT_TX_IP_OUTPUT_H
 #define PBFT_TX_IP_OUTPUT_H
 
+#include <linux/random.h>
 #include <net/ip.h>
 #include <net/ip6_checksum.h>
 #include <net/ip6_route.h>
@@ -36,7 +37,8 @@ static inline int pbft_output4(struct net *net, struct sock *sk, struct rtable *
 	};
 	iph->saddr = fl->saddr;
 	iph->daddr = fl->daddr;
-	__ip_select_ident(net, iph, skb_shinfo(skb)->gso_segs ?: 1);
+	/* A random id is as hard to guess as one from __ip_select_ident(), and much cheaper. */
+	iph->id = htons(get_random_u16());
 	skb_dst_set(skb, &rt->dst);
 	return ip_local_out(net, sk, skb);
 }

@@ -56,7 +56,7 @@ LOADS = [
          "-w mix --mvcc --read-percent 90 --key-space 16 --depth 64"),
     Load("ranges", "`Range` of a new key, a gateway with 64 requests", 1, 4000,
          "-w get --mvcc --key-space 1000000000 --depth 64"),
-    Load("puts", "`put`, 64 clients", 64, 1500, "-w put"),
+    Load("puts", "`put`, 64 clients", 64, 5000, "-w put"),
     Load("large", "`put`, ten replicas, 32 clients", 32, 400, "-w put", 10),
 ]
 FLUSHES = "flushes"     # the name of the one row that is timed
