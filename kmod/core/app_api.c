@@ -74,13 +74,14 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	return 0;
 }
 
-void pbft_allow_tentative(struct pbft_core *c)
+void pbft_allow_tentative(struct pbft_core *c, bool at_vote)
 {
 	/*
 	 * Tentative execution, before a batch commits, is not used in the crash-fault model, where
 	 * it would not save a message delay.
 	 */
 	c->tentative.allowed = c->bound && !c->cfg.crash_only;
+	c->tentative.at_vote = at_vote;
 	pbft_trigger(c, PBFT_TRIGGER_VOTED);
 	pbft_finish_entry(c);
 }

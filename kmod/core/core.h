@@ -340,13 +340,14 @@ void pbft_unbind(struct pbft_core *core);
 /**
  * pbft_allow_tentative() - declare that the bound application can undo a batch
  * @core: the replica
+ * @at_vote: it takes a batch at our vote, instead of when the batch is prepared and durable
  *
- * Until it is unbound, the application may receive a batch by PBFT_OUT_TENTATIVE as soon as we
- * vote for it and all earlier ones have executed. Clients get their results when it is prepared.
+ * Until it is unbound, the application may receive a batch by PBFT_OUT_TENTATIVE at that point, if
+ * all earlier ones have executed. Clients get their results when it is prepared.
  * PBFT_OUT_UNDO rolls the batch back, and PBFT_OUT_CONFIRM makes it final. The application must not
  * persist the batch before it is final: after a restart it must bind with the state before it.
  */
-void pbft_allow_tentative(struct pbft_core *core);
+void pbft_allow_tentative(struct pbft_core *core, bool at_vote);
 
 /**
  * pbft_allow_logged() - guarantee storage space for the next batches

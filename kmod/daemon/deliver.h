@@ -77,10 +77,11 @@ void pbft_daemon_exit(struct pbft_instance *inst);
  * Bind @sk, with netlink port @portid, as the application. @tentative: it can undo a batch. The
  * caller holds deliver_mutex until it has sent its reply. Return the result of pbft_bind(),
  * -ENETDOWN, or -EBUSY if another daemon is bound. On success the binding takes over @ring, which
- * may be NULL.
+ * may be NULL. @at_vote is as for pbft_allow_tentative().
  */
 int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
-		     const struct pbft_log_head *head, bool tentative, struct pbft_ring *ring);
+		     const struct pbft_log_head *head, bool tentative, bool at_vote,
+		     struct pbft_ring *ring);
 /*
  * Unbind the daemon if its netlink port is @portid. If @closed is set, do so only if the daemon's
  * socket has been closed. Under RCU.

@@ -38,7 +38,8 @@ static struct sock *unbind(struct pbft_instance *inst, struct pbft_core *core)
 }
 
 int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
-		     const struct pbft_log_head *head, bool tentative, struct pbft_ring *ring)
+		     const struct pbft_log_head *head, bool tentative, bool at_vote,
+		     struct pbft_ring *ring)
 {
 	struct pbft_daemon *d = &inst->daemon;
 	struct sock *old = NULL;
@@ -62,7 +63,7 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 		goto out;
 	}
 	if (tentative)
-		pbft_allow_tentative(core);
+		pbft_allow_tentative(core, at_vote);
 	pbft_cache_advance(d->cache, head->seq, NULL);
 	sock_hold(sk);
 	d->sk = sk;

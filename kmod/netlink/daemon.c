@@ -93,7 +93,8 @@ static int bind(struct sk_buff *skb, struct genl_info *info,
 	/* Hold deliver_mutex, so that the daemon gets BIND's reply before its first batch. */
 	mutex_lock(&inst->deliver_mutex);
 	err = pbft_daemon_bind(inst, info->snd_portid, NETLINK_CB(skb).sk, &head,
-			       nla_get_flag(info->attrs[PBFT_A_TENTATIVE]), ring);
+			       nla_get_flag(info->attrs[PBFT_A_TENTATIVE]),
+			       nla_get_flag(info->attrs[PBFT_A_AT_VOTE]), ring);
 	if (err) {
 		pbft_ring_close(ring);
 		nlmsg_free(reply);

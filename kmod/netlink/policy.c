@@ -66,13 +66,14 @@ const struct nla_policy pbft_set_key_policy[PBFT_A_KEY_ID + 1] = {
 	[PBFT_A_KEY_ID] = { .type = NLA_U8 },
 };
 
-const struct nla_policy pbft_bind_policy[PBFT_A_ANSWER_RING + 1] = {
+const struct nla_policy pbft_bind_policy[PBFT_A_AT_VOTE + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
 	[PBFT_A_HEAD] = NLA_POLICY_EXACT_LEN(48),
 	[PBFT_A_TENTATIVE] = { .type = NLA_FLAG },
 	[PBFT_A_RING] = NLA_POLICY_EXACT_LEN(16),
 	[PBFT_A_JOURNAL_VERSION] = { .type = NLA_U32 },
 	[PBFT_A_ANSWER_RING] = { .type = NLA_FLAG },
+	[PBFT_A_AT_VOTE] = { .type = NLA_FLAG },
 };
 
 const struct nla_policy pbft_executed_policy[PBFT_A_ENTRIES + 1] = {

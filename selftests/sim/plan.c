@@ -150,6 +150,8 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 		p->keys = 1;	/* one key, so that reads race with writes */
 	if (prng_chance(&r, 750000))
 		p->caches = prng_chance(&r, 666666) ? ~0ull : prng_u64(&r);
+	if (prng_chance(&r, 300000))
+		p->when_prepared = prng_u64(&r);
 	prng_seed(&r, seed, 12);
 	if (prng_chance(&r, 400000))
 		p->tentative = prng_chance(&r, 700000) ? ~0ull : prng_u64(&r);

@@ -56,6 +56,7 @@ struct sim_plan {
 	/* If set, it gives the microseconds that a request takes, which daemons then report. */
 	u32 (*work)(u32 replica, u32 client, u64 t);
 	bool one_thread;	/* a replica receives nothing while it executes, as in userspace */
+	u64 when_prepared;	/* daemons that execute tentatively only then, like those of 0.3.0 */
 	u32 window;		/* operations a client keeps outstanding */
 	u32 ops;		/* max. operations per client */
 	u64 think;		/* ns between operations, on average */

@@ -294,6 +294,8 @@ enum pbft_attr {
 	 * agreed time it can fall. In BIND's reply it is 0, and says that APPLY will have it.
 	 */
 	PBFT_A_PROPOSED_TIME,
+	/* flag, BIND with PBFT_A_TENTATIVE: deliver a batch at the vote, before it is prepared */
+	PBFT_A_AT_VOTE,
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1

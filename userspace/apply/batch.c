@@ -535,8 +535,11 @@ int pbft_apply_execute_read(struct pbft_store *st, const struct pbft_read *read,
 		return err;
 	results_add(res, op.status, op.result.len);
 	*since = op.immutable ? 0 : op.since;
-	/* Even a refusal or an immutable result depends on the rules. */
-	if (op.role)
+	/*
+	 * Even a refusal or an immutable result depends on the rules. But the latter may stem from a
+	 * tentative batch, and the replica holds it back only if it keeps its 0.
+	 */
+	if (op.role && !(op.immutable && st->tentative.where != PBFT_TENTATIVE_NONE))
 		*since = max(*since, st->apply->recent->all_changed_at);
 	/*
 	 * Do not cache long polls, because the module's read cache would answer them at once and

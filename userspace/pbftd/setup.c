@@ -229,6 +229,8 @@ static int open_backend(struct daemon *d, struct pbft_node_config *p)
 	d->backend->daemon = d;
 	d->backend->tentative = (o->tentative || is_tentative_by_default(o, d->backend)) &&
 				!d->no_tentative;
+	/* Otherwise one PRE-PREPARE with a request that crashes the service would stop a backup. */
+	d->backend->at_vote = d->backend->tentative && !o->exec.service;
 	d->backend->why_no_client = p->cluster ? pbft_cluster_check_limit_clients(p->cluster) :
 				    "it was started without --cluster and --key";
 	d->backend->can_vote = !d->backend->why_no_client;

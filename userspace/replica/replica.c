@@ -18,7 +18,7 @@ int pbft_replica_bind(struct pbft_replica *r, const struct pbft_log_head *head)
 	enter(r);
 	rc = pbft_bind(r->core, r->now, head);
 	if (!rc && r->ops->undo)
-		pbft_allow_tentative(r->core);
+		pbft_allow_tentative(r->core, r->ops->at_vote);
 	rep_leave(r);
 	return rc;
 }

@@ -40,6 +40,7 @@ struct pbft_replica_ops {
 	 * NULL, no batch is tentative; see pbft_allow_tentative().
 	 */
 	void (*undo)(void *arg, u64 seq);
+	bool at_vote;
 	void (*confirm)(void *arg);	/* the tentative batch is final */
 	/* Run an unordered read. Answer it with pbft_replica_read_done(), or drop it. */
 	void (*read)(void *arg, const struct pbft_read *read);

@@ -712,6 +712,12 @@ attribute-sets:
         doc: >-
           The time that the proposer gave to the batch, or 0 for a null batch. Unlike the agreed time it can fall.
           In the reply to bind it is 0, and says that apply will have it.
+      -
+        name: at-vote
+        type: flag
+        doc: >-
+          With tentative, the daemon gets a batch when the replica votes for it, instead of
+          when it is prepared and durable.
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -1047,6 +1053,7 @@ operations:
             - name
             - head
             - tentative
+            - at-vote
             - ring
             - journal-version
             - answer-ring

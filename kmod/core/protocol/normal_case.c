@@ -147,6 +147,8 @@ static void check_prepared(struct pbft_core *c, struct pbft_slot *s)
 	s->commit_seen |= BIT_ULL(c->self);
 	s->commit_ok |= BIT_ULL(c->self);
 	check_committed(c, s);
+	if (c->tentative.allowed && !c->tentative.at_vote)
+		pbft_trigger(c, PBFT_TRIGGER_VOTED);
 }
 
 void pbft_vote_marks_get(const struct pbft_core *c, struct pbft_vote_marks *at)

@@ -39,9 +39,9 @@ bool pbft_propose_null(struct pbft_core *c);
 void pbft_advance_committed(struct pbft_core *c);
 void pbft_deliver(struct pbft_core *c);
 
-/* tentative.c: executing a prepared batch before it commits */
+/* tentative.c: executing a batch before it commits */
 /*
- * Pass the next prepared batch to the application. Call this only if tentative execution is enabled
+ * Pass the next batch to the application. Call this only if tentative execution is enabled
  * (c->tentative.allowed).
  */
 void pbft_tentative_next(struct pbft_core *c);

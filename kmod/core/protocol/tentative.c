@@ -37,8 +37,9 @@ static struct pbft_slot *candidate(struct pbft_core *c)
 	    c->executed.seq != c->delivered.seq || c->delivered.seq < c->tentative.paused_until)
 		return NULL;
 	s = pbft_slot(c, c->delivered.seq + 1);
-	return s && s->voted && s->batch && !s->committed && has_result_awaited(c, s->batch) ?
-		       s : NULL;
+	if (!s || !(c->tentative.at_vote ? s->voted : s->prepared))
+		return NULL;
+	return s->batch && !s->committed && has_result_awaited(c, s->batch) ? s : NULL;
 }
 
 /*
@@ -62,7 +63,7 @@ void pbft_tentative_next(struct pbft_core *c)
 	a->replied = false;
 	pbft_head_next(&a->head, &a->d, a->batch);
 	c->cnt.tentative++;
-	pbft_apply(c, PBFT_OUT_TENTATIVE, &a->head, &a->d, a->batch, 0);
+	pbft_apply(c, PBFT_OUT_TENTATIVE, &a->head, &a->d, a->batch, a->at_vote ? 0 : s->p_at);
 }
 
 bool pbft_app_ahead(const struct pbft_core *c)

@@ -9,6 +9,7 @@
 /* A batch that the application has been given after our vote for it, but before its commit. */
 struct pbft_tentative {
 	bool allowed;		/* the application can undo a batch */
+	bool at_vote;		/* it takes one that is not prepared */
 	u64 seq;		/* sequence number of the batch; 0: there is none */
 	struct pbft_digest d;
 	struct pbft_batch *batch;

@@ -194,7 +194,7 @@ void app_bind(struct step_run *r)
 		return;
 	r->bound = true;
 	if (b & 4)
-		pbft_allow_tentative(r->core);
+		pbft_allow_tentative(r->core, true);
 	r->tentative = 0;
 	r->head = head;
 	world_learn_head(&r->w, &head);

@@ -186,7 +186,7 @@ void app_bind(struct sim_node *node)
 	now = replica_enter(node);
 	err = pbft_bind(node->core, now, &app->state.head);
 	if (node->sim->plan.tentative >> node->id & 1)
-		pbft_allow_tentative(node->core);
+		pbft_allow_tentative(node->core, !(node->sim->plan.when_prepared >> node->id & 1));
 	replica_leave(node);
 	if (err)
 		sim_violation(node->sim, "replica %u: bind at %llu returns %d", node->id,

@@ -16,7 +16,7 @@ static void start(u64 last)
 {
 	peers_start(&p, true);
 	peers_run_to(&p, last);
-	pbft_allow_tentative(p.core);
+	pbft_allow_tentative(p.core, true);
 	peers_forget(&p);
 }
 
@@ -67,7 +67,7 @@ static void test_off(void)
 	ok(!p.out[PBFT_OUT_TENTATIVE],
 	   "a prepared batch is not executed if tentative execution is off");
 	pbft_unbind(p.core);
-	pbft_allow_tentative(p.core);
+	pbft_allow_tentative(p.core, true);
 	commit(&b);
 	ok(!p.out[PBFT_OUT_TENTATIVE] && !p.out[PBFT_OUT_APPLY],
 	   "no batch is executed while no application is bound");
@@ -132,6 +132,20 @@ static void test_at_vote(bool prepares)
 	commit(&b);
 	ok(executed() == 1 && p.sent[PBFT_REPLY] == 1 && tentative_reply(1) == prepares,
 	   prepares ? "the commit sends no second one" : "the commit sends it as a final reply");
+	peers_stop(&p);
+}
+
+static void test_when_prepared(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+
+	start(0);
+	pbft_allow_tentative(p.core, false);
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
+	ok(!p.out[PBFT_OUT_TENTATIVE], "an application that has not asked gets no batch at the vote");
+	prepare(&b);
+	ok(p.out[PBFT_OUT_TENTATIVE] == 1 && !execute(1) && tentative_reply(1),
+	   "it gets the batch when that is prepared");
 	peers_stop(&p);
 }
 
@@ -477,6 +491,7 @@ int main(void)
 	test_late_answer();
 	test_at_vote(true);
 	test_at_vote(false);
+	test_when_prepared();
 	test_one_at_a_time();
 	test_undone(true);
 	test_undone(false);

@@ -158,6 +158,27 @@ static void test_changes(void)
 	ok(denied(ask(101, get("a"))), "the rules hold after a restart");
 }
 
+/* The replica sends a result at once if it is older than the tentative batch, and not timeless. */
+static void test_tentative_events(void)
+{
+	u8 put[64], poll[64] = { MVCC_MAGIC, MVCC_OP_EVENTS, 0 };
+	struct pbft_kv_writer w = { poll, sizeof(poll), 3 };
+
+	mvcc_put_pos(&w, (struct mvcc_pos){ 2, 0 });
+	mvcc_put(&w, 1, 8);
+	mvcc_put(&w, 0, 8);
+	mvcc_put_range(&w, TEXT("b"), TEXT(""));
+	open_with_rules("mvcc");
+	ask(101, get("a"));
+	rq_call(100, change("assign 101 b"));
+	rq_tentative = true;
+	rq_call(100, (struct pbft_slice){ put, pbft_kv_put(put, sizeof(put), "b", 1, "unsure", 6) });
+	rq_tentative = false;
+	ok(rq_contains(ask(101, (struct pbft_slice){ poll, w.len }), "unsure") &&
+	   (!since || since == rq_store->head.seq),
+	   "a role's watch does not pass an event of a tentative batch for an older one");
+}
+
 static void test_reused_id(void)
 {
 	const struct pbft_deferred_op fetch = { PBFT_DEFERRED_MAGIC, 1 };
@@ -229,6 +250,7 @@ int main(void)
 	test_colliding_scopes();
 	test_secret_tags();
 	test_changes();
+	test_tentative_events();
 	test_reused_id();
 	test_custom_service();
 	pbft_store_close(rq_store);

@@ -66,6 +66,11 @@ void pbft_nl_use_extensions(struct pbft_nl *nl, bool use)
 	nl->extensions = use;
 }
 
+void pbft_nl_use_at_vote(struct pbft_nl *nl, bool use)
+{
+	nl->at_vote = use;
+}
+
 static int put_ring(struct nl_msg *msg, struct bind_arg *ba)
 {
 	struct pbft_nl_ring named = { .size = ba->nl->ring_size };
@@ -95,6 +100,8 @@ int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 	nla_put(msg, PBFT_A_HEAD, sizeof(*head), head);
 	if (tentative)
 		nla_put_flag(msg, PBFT_A_TENTATIVE);
+	if (nl->at_vote)
+		nla_put_flag(msg, PBFT_A_AT_VOTE);
 	if (nl->extensions)
 		nla_put_u32(msg, PBFT_A_JOURNAL_VERSION, PBFT_JOURNAL_LATEST);
 	rc = nl->ring_size ? put_ring(msg, &ba) : 0;

@@ -216,6 +216,8 @@ bool pbft_nl_has_doorbell(void);
  * An older module that lacks them fails such a call with -EINVAL.
  */
 void pbft_nl_use_extensions(struct pbft_nl *nl, bool use);
+/* The same for PBFT_A_AT_VOTE, which modules before 0.4.0 lack. */
+void pbft_nl_use_at_vote(struct pbft_nl *nl, bool use);
 /* Is a message from the kernel waiting in the shared ring? This makes no system call. */
 bool pbft_nl_pending(const struct pbft_nl *nl);
 /*

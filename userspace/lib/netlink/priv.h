@@ -42,6 +42,7 @@ struct pbft_nl {
 	u8 posted[NL_POSTED];
 	/* Memory shared with the kernel; NULL: only the socket is used. */
 	struct nl_ring *ring;
+	bool at_vote;			/* the next pbft_nl_bind() has PBFT_A_AT_VOTE */
 	u32 ring_size;			/* the ring size that the next pbft_nl_bind() asks for */
 	/* BIND enables the newer features: see pbft_nl_use_extensions(). */
 	bool extensions;

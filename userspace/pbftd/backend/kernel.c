@@ -292,7 +292,12 @@ static int bind_with(struct kernel *k, const struct pbft_nl_head *head, u32 ring
 	k->spin = (struct pbft_spin){ .limit = ring_size && may_spin() ? k->b.link.spin : 0 };
 	pbft_nl_use_ring(k->nl, ring_size);
 	pbft_nl_use_extensions(k->nl, true);
+	pbft_nl_use_at_vote(k->nl, k->b.at_vote);
 	rc = pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
+	if (rc == -EINVAL && k->b.at_vote) {
+		pbft_nl_use_at_vote(k->nl, false);
+		rc = pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
+	}
 	/*
 	 * On these errors, bind again without optional features such as the shared ring for
 	 * results. An older module may lack them, or RLIMIT_MEMLOCK may be too low for a second

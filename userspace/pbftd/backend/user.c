@@ -131,6 +131,7 @@ static int user_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	int rc;
 
 	u->ops.undo = b->tentative ? on_undo : NULL;
+	u->ops.at_vote = b->at_vote;
 	u->ops.confirm = on_confirm;
 	b->batch_limit = pbft_batch_limit(&u->cluster->cfg);
 	if (u->began)

@@ -58,7 +58,7 @@ static const char usage_text[] =
 "      --migrate           vote for state format 2; the cluster switches once a quorum\n"
 "                          has voted for it, and can then no longer run earlier\n"
 "                          releases\n"
-"      --tentative         execute a batch and reply as soon as it is prepared; the\n"
+"      --tentative         execute a batch early, and reply when it is prepared; the\n"
 "                          batch is rolled back if it does not commit; the default\n"
 "                          for built-in services in a cluster with ReadOnly\n"
 "      --service NAME            kv, the default; mvcc, with transactions, watches and leases;\n"

@@ -180,6 +180,7 @@ struct pbft_backend {
 	struct pbft_cache_hints hints;
 	/* Set before bind() to allow the execution of batches that are not committed yet. */
 	bool tentative;
+	bool at_vote;		/* likewise, even of those that are not prepared */
 	struct pbft_link_opts link;	/* set before bind() */
 	u64 wait_until;		/* poll() may sleep for further input, but not beyond this time */
 	bool backlog;		/* the last poll() had so much input that more may be waiting */
