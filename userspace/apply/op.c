@@ -74,6 +74,11 @@ int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen)
 	       replace(op, key, klen, &old, NULL);
 }
 
+int pbft_op_delete_known(struct pbft_op *op, const void *key, u32 klen, const MDB_val *old)
+{
+	return replace(op, key, klen, old, NULL);
+}
+
 /* ---- ranges of keys ----------------------------------------------------------------- */
 
 int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefix, u32 plen,

@@ -107,6 +107,8 @@ int pbft_op_put_new(struct pbft_op *op, const void *key, u32 klen, const void *v
  * -ENOENT if the key does not exist, or an error.
  */
 int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen);
+/* The same for a key whose value @old the caller has just read. */
+int pbft_op_delete_known(struct pbft_op *op, const void *key, u32 klen, const MDB_val *old);
 
 /* Iterates over the keys with @prefix that come after @from. Nothing may be written meanwhile. */
 struct pbft_pairs {

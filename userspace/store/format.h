@@ -26,6 +26,7 @@ int pbft_store_enable_version(struct pbft_store *st, u32 version);
 u32 pbft_strip_version(MDB_val *name);
 /* Durably keep releases that lack cluster version @version from opening the database. */
 int pbft_store_exclude_older(struct pbft_store *st, u32 version);
+bool pbft_store_excludes_older(struct pbft_store *st, u32 version);
 
 /*
  * Update the formats of state and database in the open transaction if the cluster version requires

@@ -79,9 +79,14 @@ int pbft_store_mark_unanimous(struct pbft_store *st, u32 version)
 	return stored_format(st) >= format ? 0 : write_identity(st, format);
 }
 
+bool pbft_store_excludes_older(struct pbft_store *st, u32 version)
+{
+	return stored_format(st) >= FORMAT_OF(version);
+}
+
 int pbft_store_exclude_older(struct pbft_store *st, u32 version)
 {
-	return stored_format(st) >= FORMAT_OF(version) ? 0 :
+	return pbft_store_excludes_older(st, version) ? 0 :
 	       pbft_store_begin(st) ?: pbft_store_mark_unanimous(st, version) ?:
 	       pbft_store_commit(st);
 }

@@ -24,6 +24,7 @@ struct pbft_undo_index {
 	u32 users;		/* number of snapshots that share this index */
 	u32 n, cap;
 	struct undo_entry *c;	/* sorted by table, then key, then order */
+	void **joined;		/* the list of copies of records that span chunks */
 };
 
 /* ---- looking up a record in a restored snapshot --------------------------------- */
@@ -255,6 +256,8 @@ struct restore {
 	} found[PBFT_SNAPSHOTS_MAX];
 	u32 part;		/* number of the last chunk read for the newest snapshot */
 	u64 head;		/* the last batch whose changes the undo log covers */
+	u8 *rest;		/* where the @missing bytes of a split record belong */
+	size_t missing;
 };
 
 static int index_add(struct restore *re, const struct pbft_undo_rec *rec)
@@ -285,14 +288,29 @@ static int add_chunk(struct restore *re, const MDB_val *v)
 
 	if (v->mv_size <= at)
 		return -EBADMSG;
-	for (; at < v->mv_size; at += len) {
+	len = min(re->missing, v->mv_size - at);
+	if (len)
+		re->rest = mempcpy(re->rest, chunk->recs, len);
+	re->missing -= len;
+	for (at += len; at < v->mv_size; at += len) {
 		r = (const void *)((const u8 *)v->mv_data + at);
 		if (v->mv_size - at < sizeof(*r))
 			return -EBADMSG;
 		len = sizeof(*r) + le16_to_cpu(r->klen) + (size_t)le32_to_cpu(r->vlen);
-		if (v->mv_size - at < len || !r->table || r->table >= PBFT_TABLES ||
+		if (len > 2 * PBFT_OP_MAX || !r->table || r->table >= PBFT_TABLES ||
 		    r->absent > 1 || (r->absent && r->vlen))
 			return -EBADMSG;
+		if (v->mv_size - at < len) {
+			void **copy = calloc(1, sizeof(*copy) + len);
+
+			if (!copy)
+				return pbft_store_no_memory(re->st, "the undo log");
+			*copy = re->past->joined;
+			re->past->joined = copy;
+			re->rest = mempcpy(copy + 1, r, v->mv_size - at);
+			re->missing = len - (v->mv_size - at);
+			r = (void *)(copy + 1);
+		}
 		err = index_add(re, r);
 		if (err)
 			return err;
@@ -306,7 +324,7 @@ static int add_snapshot(struct restore *re, u64 seq, const MDB_val *v)
 {
 	struct found *f;
 
-	if (v->mv_size != PBFT_DIGEST_LEN)
+	if (v->mv_size != PBFT_DIGEST_LEN || re->missing)
 		return -EBADMSG;
 	if (re->n == PBFT_SNAPSHOTS_MAX)
 		memmove(re->found, re->found + 1, --re->n * sizeof(re->found[0]));
@@ -352,6 +370,7 @@ static void discard_found(struct restore *re)
 	log_lost(re->st, "the undo log is damaged", true);
 	re->n = 0;
 	re->past->n = 0;
+	re->missing = 0;
 }
 
 static int read_log(struct restore *re)
@@ -371,6 +390,8 @@ static int read_log(struct restore *re)
 		}
 	}
 	mdb_cursor_close(cur);
+	if (re->missing)
+		discard_found(re);
 	if (!err && rc != MDB_NOTFOUND)
 		err = pbft_store_fail(st, "read the undo log", rc);
 	return err;
@@ -383,6 +404,8 @@ void pbft_store_view_close(struct pbft_store_view *v)
 	if (p && --p->users)
 		return;
 	mdb_txn_abort(v->txn);
+	for (void **copy; p && (copy = p->joined); free(copy))
+		p->joined = *copy;
 	if (p)
 		free(p->c);
 	free(p);

@@ -9,12 +9,13 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "store.h"
+#include "format.h"
 
 /*
- * Maximum size of a chunk of undo records, chosen to fit one LMDB page; only a single larger record
- * exceeds it. Larger chunks would need adjacent free pages. Random writes leave the free pages
- * scattered, so LMDB would search for a long time and then extend the file.
+ * Maximum size of a chunk of undo records, chosen to fit one LMDB page. Larger chunks would need
+ * adjacent free pages. Random writes leave the free pages scattered, so LMDB would search for a long
+ * time and then extend the file. A larger record continues in the next chunks, unless a release that
+ * cannot read those may still open the database.
  */
 #define CHUNK		4072
 #define PENDING_MAX	(64u << 10)
@@ -139,16 +140,23 @@ static int write_chunk(struct pbft_store *st, const u8 *recs, size_t len)
 int pbft_undo_flush(struct pbft_store *st)
 {
 	struct buf *u = &st->undo.pending;
-	size_t at = 0, from;
+	const bool splits = pbft_store_excludes_older(st, PBFT_SINCE_SPLIT_UNDO);
+	size_t at = 0, from = 0, len;
 	int err = 0;
 
-	while (!err && at < u->len) {
-		from = at;
-		do {
-			at += pbft_undo_rec_len(u->data + at);
-		} while (at < u->len && at - from + pbft_undo_rec_len(u->data + at) <= CHUNK);
-		err = write_chunk(st, u->data + from, at - from);
+	for (; !err && at < u->len; at += len) {
+		len = pbft_undo_rec_len(u->data + at);
+		/* Only a record that fits no chunk is split, and never in its header. */
+		if (at > from &&
+		    at - from + (splits && len > CHUNK ? sizeof(struct pbft_undo_rec) : len) > CHUNK) {
+			err = write_chunk(st, u->data + from, at - from);
+			from = at;
+		}
+		for (; !err && splits && at + len - from > CHUNK; from += CHUNK)
+			err = write_chunk(st, u->data + from, CHUNK);
 	}
+	if (!err && at > from)
+		err = write_chunk(st, u->data + from, at - from);
 	u->len = 0;
 	return err;
 }

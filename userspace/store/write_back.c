@@ -5,6 +5,9 @@
 #include "changes.h"
 #include "sums.h"
 
+/* Hashing a value of this size again costs more than looking its digest up. */
+#define KEPT_DIGEST_MIN	2048
+
 struct write {
 	struct pbft_store *st;
 	enum pbft_table table;
@@ -13,6 +16,30 @@ struct write {
 	u32 page;
 	struct pbft_digest vhash;	/* digest of the new value, for PBFT_TABLE_KV */
 };
+
+/*
+ * An event never changes, so the index can keep the digest of a large one until it is purged. The
+ * length tells it from a struct pbft_leaf. Other writers leave it out, and other readers ignore it.
+ */
+static bool keeps_digest(const struct write *w, const MDB_val *value)
+{
+	return w->st->summed && value->mv_size >= KEPT_DIGEST_MIN &&
+	       pbft_is_in_sequence(w->st->paging, w->key->mv_data, w->key->mv_size);
+}
+
+static void old_digest(const struct write *w, struct pbft_digest *out)
+{
+	struct pbft_leaf_key lk;
+	MDB_val kept;
+
+	pbft_leaf_key(&lk, w->page, w->key->mv_data, w->key->mv_size);
+	if (keeps_digest(w, w->old) &&
+	    !mdb_get(w->st->txn, w->st->leaf, &(MDB_val){ lk.len, lk.b }, &kept) &&
+	    kept.mv_size == sizeof(*out))
+		memcpy(out, kept.mv_data, sizeof(*out));
+	else
+		pbft_value_digest(out, w->old->mv_data, w->old->mv_size);
+}
 
 /* Remove the old entry from the page's homomorphic hash (sums.h), and add the new one. */
 static int update_sum(struct write *w)
@@ -26,7 +53,7 @@ static int update_sum(struct write *w)
 	if (err || !pbft_sums_has(w->st, w->page))
 		return err;
 	if (w->old) {
-		pbft_value_digest(&old, w->old->mv_data, w->old->mv_size);
+		old_digest(w, &old);
 		err = pbft_sums_update(w->st, w->page, k->mv_data, k->mv_size, w->old->mv_size,
 				       &old, true);
 	}
@@ -42,7 +69,8 @@ static int update_sum(struct write *w)
  */
 static int update_leaf(const struct write *w)
 {
-	const size_t len = w->table == PBFT_TABLE_KV ? pbft_leaf_len(w->st) : 0;
+	const size_t len = w->table != PBFT_TABLE_KV ? 0 :
+			   w->new && keeps_digest(w, w->new) ? sizeof(w->vhash) : pbft_leaf_len(w->st);
 	struct pbft_store *st = w->st;
 	struct pbft_leaf_key lk;
 	struct pbft_leaf leaf;

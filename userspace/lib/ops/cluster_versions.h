@@ -30,6 +30,7 @@ enum {
 	PBFT_SINCE_NAMES = 4,		/* the cluster file has Retain and the clients' names */
 
 	PBFT_SINCE_BULK = 5,		/* sparse results; many values, leases or watches at once */
+	PBFT_SINCE_SPLIT_UNDO = 5,	/* in its database format, an undo record may span chunks */
 };
 
 /* The highest version that this release knows. The tests read it from this line. */

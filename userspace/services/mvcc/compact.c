@@ -105,27 +105,46 @@ static int erase_event(struct mvcc *m, struct mvcc_pos pos, u64 *bytes)
 	if (err)
 		return err == -ENOENT ? 0 : err;
 	*bytes += e.v.vlen + (mvcc_is_long(e.key) ? 2 * e.key.len : 0);
+	err = min(pbft_op_delete_known(m->op, event.b, event.len, &e.record), 0);
 	for (u32 piece = !!e.piece.len; !err && piece * MVCC_PIECE < e.v.vlen; piece++)
 		err = mvcc_erase(m, mvcc_key_number(mvcc_key_pos(&k, MVCC_VALUE_PIECE, pos), piece, 1));
-	return err ?: mvcc_erase(m, &event);
+	return err;
 }
 
 /*
  * Erase the version of the key that event @e has overwritten. If @e is a deletion, erase @e too.
  * After compaction no reader needs them.
  */
-static int purge_event(struct mvcc *m, const struct mvcc_event *e, u64 *bytes)
+static int purge_event(struct mvcc *m, struct mvcc_event *e, u64 *bytes)
 {
 	struct mvcc_version head;
 	int err = 0;
 
 	if (!e->v.version) {
-		err = mvcc_head(m, e->key, &head);
+		/* Writes have followed the scan, so e->key is no longer valid. */
+		err = mvcc_event(m, e->v.pos, e) ?: mvcc_head(m, e->key, &head);
 		if (!err && !mvcc_before(e->v.pos, head.pos))
 			err = mvcc_erase_head(m, e->key);
 		err = err ?: erase_event(m, e->v.pos, bytes);
 	}
 	return err ?: e->v.version == 1 ? 0 : erase_event(m, e->prev, bytes);
+}
+
+#define PURGE_SCAN	128
+
+/* Read up to @most of the next events to purge in one scan. Return their number, or -errno. */
+static int next_events(struct mvcc *m, struct mvcc_event *e, int most)
+{
+	const struct mvcc_pos from = { m->meta.purged_rev, m->meta.purged_index };
+	struct pbft_pairs p;
+	struct mvcc_key k;
+	MDB_val key, value;
+	int n = 0, ret = mvcc_scan(m, &p, mvcc_key_pos(&k, MVCC_EVENT, from), 1);
+
+	while (!ret && n < most && (ret = pbft_pairs_next(&p, &key, &value)) > 0)
+		ret = mvcc_decode_event(m, &key, &value, &e[n++]);
+	pbft_pairs_end(&p);
+	return ret ?: n;
 }
 
 /*
@@ -136,24 +155,27 @@ static int purge_event(struct mvcc *m, const struct mvcc_event *e, u64 *bytes)
 int mvcc_purge(struct mvcc *m, u32 events)
 {
 	struct mvcc_meta *meta = &m->meta;
-	struct mvcc_event e;
+	struct mvcc_event next[PURGE_SCAN], *e = next;
 	u64 bytes = 0;
-	int err = 0;
+	int err = 0, n = 0;
 
-	while (!err && events-- && bytes < PURGE_BYTES && mvcc_has_history_to_purge(m)) {
+	for (; !err && events && bytes < PURGE_BYTES && mvcc_has_history_to_purge(m); events--, n--, e++) {
 		m->meta_changed = true;
-		err = mvcc_event_from(m, (struct mvcc_pos){ meta->purged_rev, meta->purged_index }, &e);
-		if (err == -ENOENT || (!err && e.v.pos.rev >= meta->released)) {
+		if (!n) {
+			e = next;
+			n = next_events(m, e, min_t(u32, events, PURGE_SCAN));
+		}
+		if (n < 0)
+			return n;
+		if (!n || e->v.pos.rev >= meta->released) {
 			meta->purged_rev = meta->released;
 			meta->purged_index = 0;
 			return 0;
 		}
-		if (err)
-			break;
-		meta->purged_rev = e.v.pos.rev;
-		meta->purged_index = e.v.pos.index + 1;
-		mvcc_count_work(m, MVCC_WRITE + mvcc_key_work(e.key.len));
-		err = purge_event(m, &e, &bytes);
+		meta->purged_rev = e->v.pos.rev;
+		meta->purged_index = e->v.pos.index + 1;
+		mvcc_count_work(m, MVCC_WRITE + mvcc_key_work(e->key.len));
+		err = purge_event(m, e, &bytes);
 	}
 	return err;
 }

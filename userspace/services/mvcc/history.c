@@ -67,6 +67,7 @@ int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 
 	e->v.pos = (struct mvcc_pos){ mvcc_number_at(key, 1, 8), mvcc_number_at(key, 9, 4) };
 	get_metadata(&r, &e->v);
+	e->record = *value;
 	e->batch = mvcc_get(&r, 8);
 	e->prev = mvcc_get_pos(&r);
 	e->jump = mvcc_get_pos(&r);

@@ -249,6 +249,7 @@ struct mvcc_event {
 	struct pbft_slice key;
 	/* The first MVCC_PIECE bytes of the value, or none if a long key leaves no room for them. */
 	struct pbft_slice piece;
+	MDB_val record;		/* what this was decoded from */
 };
 
 #define MVCC_METADATA_SIZE	36
