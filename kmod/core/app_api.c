@@ -59,7 +59,7 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	 * application may have lost that snapshot, or its state may differ now.
 	 */
 	if (head->seq && head->seq % c->cfg.k == 0)
-		pbft_emit_task(c, PBFT_OUT_SNAPSHOT, head->seq);
+		pbft_snapshot_ask(c, head->seq);
 	/* the previous application may have died before it fetched the state, so ask again */
 	c->fetch_asked = false;
 	/*
@@ -97,6 +97,7 @@ void pbft_unbind(struct pbft_core *c)
 	c->schedule.has_costs = false;
 	c->tentative.allowed = false;
 	c->bound = false;
+	c->disks.own_since = 0;
 	c->logged.space_until = 0;
 	c->fetch_asked = false;
 }
@@ -147,6 +148,7 @@ static int checkpointed(struct pbft_core *c, u64 seq, const struct pbft_digest *
 
 	if (!c->bound || !seq || seq % c->cfg.k || seq > c->answered)
 		return -EINVAL;
+	pbft_snapshot_taken(c, seq);
 	/* Ignore the digest, because a state transfer will replace this state. */
 	if (seq > c->executed.seq || c->repairing)
 		return 0;
@@ -177,6 +179,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	pbft_read_floor_raise(c);
 	c->logged.space_until = 0;
 	c->tentative.owed = 0;
+	c->disks.own_since = 0;
 	c->delivered.seq = seq;
 	c->delivered.time = c->fetch.time;
 	c->delivered.chain = c->fetch.chain;

@@ -142,6 +142,8 @@ void pbft_set_wall_offset(struct pbft_core *core, s64 offset);
 
 /* Tell the core how long a flush of the journal currently takes, in ns. */
 void pbft_set_flush_time(struct pbft_core *core, u64 ns);
+/* Before a tick, report the longest flush since the last one, or the one that is still running. */
+void pbft_flush_took(struct pbft_core *core, u64 now, u64 ns);
 
 /* A position in the log. For an application: the last batch that its state includes. */
 struct pbft_log_head {

@@ -23,6 +23,7 @@
 #include "core/state/batch.h"
 #include "core/state/checkpoint.h"
 #include "core/state/clients.h"
+#include "core/state/disks.h"
 #include "core/state/log.h"
 #include "core/state/relay.h"
 #include "core/state/restart.h"
@@ -144,7 +145,7 @@ struct pbft_core {
 	u64 last_committed;
 	/* Once this many journal records are durable, so are all our votes up to last_committed. */
 	u64 committed_after;
-	u64 commit_progress;	/* when last_committed or the low water mark h last moved */
+	u64 commit_progress;	/* when last_committed last moved */
 
 	/* Checkpoints: checkpoint.c */
 	/* Rows of @claims: L / K + 1 (log window L, checkpoint interval K). */
@@ -297,6 +298,7 @@ struct pbft_core {
 	u32 out_reserve;	/* entries reserved for outputs that must not be lost */
 
 	struct pbft_counters cnt;
+	struct pbft_disks disks;
 	struct pbft_pace pace;	/* the speed of peers and of the proposer: pace.c */
 };
 

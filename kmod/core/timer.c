@@ -204,6 +204,7 @@ void pbft_tick(struct pbft_core *c, u64 now)
 		pbft_rollback_check_tick(c);
 		return;
 	}
+	pbft_disks_tick(c);
 	pbft_pace_tick(c);
 	tick_view(c);
 	tick_primary(c);
@@ -216,7 +217,7 @@ void pbft_tick(struct pbft_core *c, u64 now)
 
 u64 pbft_next_deadline(const struct pbft_core *c)
 {
-	u64 at = status_due(c);
+	u64 at = status_due(c), next_batch = c->last_pp + pbft_batch_gap(c);
 
 	if (c->stopped)
 		return U64_MAX;
@@ -239,5 +240,7 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 		at = min(at, oldest_waiting(c)->wait_since + c->cfg.t_base / 2);
 	/* never return a time in the past, because the host would then tick in a busy loop */
 	at = max(at, c->now + c->cfg.t_resend / 4);
+	if (next_batch > c->now && c->pending_total)
+		at = min(at, next_batch);
 	return min(at, max(pbft_pace_due(c), c->now + c->cfg.t_base / 8192));
 }

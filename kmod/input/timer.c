@@ -21,7 +21,7 @@ static enum hrtimer_restart timer_fires(struct hrtimer *timer)
 	if (core && pbft_disk_ready(inst) && !READ_ONCE(pbft_asleep)) {
 		/* The wall clock may have been set since the last tick. */
 		pbft_set_wall_offset(core, ktime_get_real_ns() - now);
-		pbft_set_flush_time(core, pbft_monitor_flush_time(inst->monitor, now));
+		pbft_monitor_tell_flushes(inst->monitor, core, now);
 		pbft_tick(core, now);
 		pbft_monitor_sample(inst->monitor, core, now);
 		spin_lock(&inst->frag_lock);

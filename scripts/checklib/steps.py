@@ -155,6 +155,7 @@ def sim(more: bool = False) -> list[Test]:
                 one("sim-twice", f"{run} {seeds // 4} --twice", tap=False),
                 one("sim-modes", f"selftests/sim/modes.sh {B}/bin/pbft-sim {seeds // 4 + 1}"),
                 one("sim-drag", f"{B}/bin/pbft-sim-drag"),
+                one("sim-disks", f"{B}/bin/pbft-sim-disks"),
                 one("sim-keys", f"{B}/bin/pbft-sim-keys")]
     return [one("sim-fixed", f"{run} {half} --start 1", tap=False),
             one("sim-open", f"{B}/bin/pbft-sim-open 1 {seeds // 6 + 1}", tap=False),
@@ -245,8 +246,8 @@ STEPS = [
     Step("asan", CI, "unit tests and many user tests with AddressSanitizer and UBSan", asan,
          "sanitize-address", "units", EVERYTHING),
     Step("sim-more", CI, "further seeds and modes, and the defences against faulty nodes",
-         functools.partial(sim, more=True), programs("pbft-sim", "pbft-sim-drag", "pbft-sim-keys"),
-         "build"),
+         functools.partial(sim, more=True),
+         programs("pbft-sim", "pbft-sim-drag", "pbft-sim-keys", "pbft-sim-disks"), "build"),
     Step("torture-more", CI, "three more seeds of make torture",
          each(one("torture-more", "selftests/torture/torture.py --start 4 --seeds 3")),
          "torture-programs", "torture"),

@@ -149,6 +149,16 @@ static bool carry(struct sim *sim, u32 from, u32 to, struct pbft_buf *buf)
 	return true;
 }
 
+static u64 commit_time(struct sim_node *node)
+{
+	const u32 odd = node->app.state.head.seq / node->sim->plan.cfg.k % 2;
+	const u64 time = set.commit[node->id % 4] * (set.commit_percent[odd] ?: 100) / 100;
+
+	if (set.shared_disk && !node->id)
+		node->paused_until = node->sim->now + time;
+	return time;
+}
+
 /* If a busy processor or a slow disk delays @ev, schedule it again, and return true. */
 static bool postponed(struct sim *sim, const struct sim_event *ev)
 {
@@ -295,6 +305,7 @@ static void make_plan(struct sim_plan *plan)
 		.old_clients = set.old_clients, .app_delay = set.execution ?: 20 * US,
 		.delay_min = set.hop, .delay_max = set.unequal ? 3 * set.hop : set.hop + set.hop / 5,
 		.journal = set.flush ? 256u << 20 : 0, .sync_delay = set.flush,
+		.commit_time = commit_time,
 	};
 	drag_load_plan(plan, &set);
 	pbft_config_default(&plan->cfg);

@@ -79,6 +79,9 @@ struct drag_setup {
 	bool unequal;		/* links take between 0.2 and 3 hops */
 	u64 pause;		/* each replica stops for up to this long, once a second */
 	u64 flush;		/* the longest flush; 0: no journals */
+	u64 commit[4];		/* the time that each replica's checkpoints take */
+	u32 commit_percent[2];	/* of that, for even and odd checkpoints; 100 */
+	bool shared_disk;	/* the primary stalls while it writes a checkpoint */
 	u64 execution;		/* 20 us; if it is set, each proposal waits that long too */
 	u64 cpu;		/* processor time for each datagram that a replica handles */
 };

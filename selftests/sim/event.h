@@ -10,6 +10,7 @@ enum sim_event_type {
 	SIM_EV_TIMER,		/* a replica's timer expires */
 	SIM_EV_BURST,		/* a burst of packets ends: see pbft_burst_end() */
 	SIM_EV_APP,		/* a replica's daemon continues */
+	SIM_EV_COMMITTED,	/* its checkpoint has reached the disk */
 	SIM_EV_STATE_REQ,	/* daemon @from asks daemon @end for state @arg */
 	SIM_EV_STATE_RESP,	/* the answer to SIM_EV_STATE_REQ, in @ptr */
 	SIM_EV_STATE_RETRY,

@@ -155,6 +155,8 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	prng_seed(&r, seed, 12);
 	if (prng_chance(&r, 400000))
 		p->tentative = prng_chance(&r, 700000) ? ~0ull : prng_u64(&r);
+	if (prng_chance(&r, 200000))
+		p->commit_time = app_commit_time;
 	prng_seed(&r, seed, 14);
 	p->turns = p->byz;
 	if (p->turns)	/* leave time to repair a Byzantine replica and turn another Byzantine */

@@ -55,6 +55,8 @@ struct sim_plan {
 	u32 cost;		/* the most microseconds that daemons report for a request */
 	/* If set, it gives the microseconds that a request takes, which daemons then report. */
 	u32 (*work)(u32 replica, u32 client, u64 t);
+	/* If set, it gives the time that the next checkpoint of a daemon takes, beside later batches. */
+	u64 (*commit_time)(struct sim_node *node);
 	bool one_thread;	/* a replica receives nothing while it executes, as in userspace */
 	u64 when_prepared;	/* daemons that execute tentatively only then, like those of 0.3.0 */
 	u32 window;		/* operations a client keeps outstanding */

@@ -47,7 +47,7 @@ static void tick(struct pbft_replica *r)
 	rep_update_wall_offset(r);
 	if (!rep_disk_ready(r))
 		rep_disk_commit(r);
-	pbft_set_flush_time(r->core, pbft_monitor_flush_time(r->monitor, r->now));
+	pbft_monitor_tell_flushes(r->monitor, r->core, r->now);
 	pbft_tick(r->core, r->now);
 	pbft_frag_pool_expire(&r->frags, r->now, pbft_config_of(r->core)->t_max);
 	return_memory(r);

@@ -127,6 +127,7 @@ void pbft_monitor_flush_end(struct pbft_monitor *w, u64 now)
 	w->flush[2] = w->flush[1];
 	w->flush[1] = w->flush[0];
 	w->flush[0] = now - w->flush_at;
+	w->flush_longest = max(w->flush_longest, w->flush[0]);
 	w->flush_at = 0;
 	record_latency(&w->times[PBFT_PHASE_FLUSH], w->flush[0]);
 }
@@ -139,11 +140,21 @@ static u64 median(u64 a, u64 b, u64 c)
 	return max(low, high);
 }
 
+static u64 flush_running(const struct pbft_monitor *w, u64 now)
+{
+	return w->flush_at && now > w->flush_at ? now - w->flush_at : 0;
+}
+
 u64 pbft_monitor_flush_time(const struct pbft_monitor *w, u64 now)
 {
-	u64 running = w->flush_at && now > w->flush_at ? now - w->flush_at : 0;
+	return median(w->flush[0], w->flush[1], max(w->flush[2], flush_running(w, now)));
+}
 
-	return median(w->flush[0], w->flush[1], max(w->flush[2], running));
+void pbft_monitor_tell_flushes(struct pbft_monitor *w, struct pbft_core *core, u64 now)
+{
+	pbft_set_flush_time(core, pbft_monitor_flush_time(w, now));
+	pbft_flush_took(core, now, max(w->flush_longest, flush_running(w, now)));
+	w->flush_longest = 0;
 }
 
 enum pbft_nl_event pbft_event_of_core(u8 code)

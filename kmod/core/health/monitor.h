@@ -86,6 +86,7 @@ struct pbft_monitor {
 	u64 phase_at;
 	u64 flush_at;		/* start of the journal flush in progress; 0: none */
 	u64 flush[3];		/* durations of the last three journal flushes */
+	u64 flush_longest;	/* of those that have ended since the last tick */
 	struct pbft_nl_times times[PBFT_PHASES];
 
 	struct pbft_monitor_peer peer[];
@@ -129,6 +130,8 @@ void pbft_monitor_flush_begin(struct pbft_monitor *w, u64 now);
 void pbft_monitor_flush_end(struct pbft_monitor *w, u64 now);
 /* How long a flush of the journal takes. A single slow one is ignored. */
 u64 pbft_monitor_flush_time(const struct pbft_monitor *w, u64 now);
+/* Tell @core how long the flushes take. Call this before pbft_tick(). */
+void pbft_monitor_tell_flushes(struct pbft_monitor *w, struct pbft_core *core, u64 now);
 /* Map an enum pbft_event to the netlink event that administrators see. */
 enum pbft_nl_event pbft_event_of_core(u8 code);
 

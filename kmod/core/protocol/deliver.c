@@ -59,6 +59,7 @@ void pbft_advance_committed(struct pbft_core *c)
 		c->last_committed++;
 		c->committed_after = max(c->committed_after, pbft_slot_after(c, s));
 		c->commit_progress = c->now;
+		pbft_disks_committed(c);
 		c->quorum_lost = false;
 		c->cnt.batches++;
 		if (unlikely(c->pace.left_out))
@@ -96,7 +97,7 @@ void pbft_deliver(struct pbft_core *c)
 			pbft_apply(c, PBFT_OUT_APPLY, &s->head, &s->cd, s->cbatch,
 				   pbft_slot_after(c, s));
 		if (s->seq % c->cfg.k == 0)
-			pbft_emit_task(c, PBFT_OUT_SNAPSHOT, s->seq);
+			pbft_snapshot_ask(c, s->seq);
 	}
 	if (c->tentative.allowed)
 		pbft_tentative_next(c);

@@ -300,7 +300,8 @@ void pbft_propose(struct pbft_core *c)
 	while (may_propose(c) && in_flight(c) < c->cfg.pipeline) {
 		if (!list_empty(&c->schedule.ready) && pbft_schedule_next(c)) {
 			c->burst_waits = c->burst && in_flight(c);
-			if (c->burst_waits || gathers(c) || !propose_one(c))
+			if (c->burst_waits || gathers(c) ||
+			    pbft_within(c, c->last_pp, pbft_batch_gap(c)) || !propose_one(c))
 				break;
 		} else if (c->next_seq <= c->pad_until) {
 			if (!pbft_propose_null(c))

@@ -366,6 +366,7 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 		check_own(c, proof);
 		return;
 	}
+	pbft_disks_stable(c);
 	c->h = seq;
 	if (proof)
 		c->stable = *proof;

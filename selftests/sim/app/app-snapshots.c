@@ -57,10 +57,10 @@ static struct kv_state *snapshot_find(struct sim_app *app, u64 seq)
 	return NULL;
 }
 
-static void snapshot_keep(struct sim_node *node)
+static void snapshot_keep(struct sim_node *node, const struct kv_state *state)
 {
 	struct sim_app *app = &node->app;
-	struct kv_state *copy = snapshot_find(app, app->state.head.seq);
+	struct kv_state *copy = snapshot_find(app, state->head.seq);
 
 	if (!copy) {
 		/*
@@ -72,12 +72,13 @@ static void snapshot_keep(struct sim_node *node)
 		copy = malloc(sizeof(*copy));
 		app->snapshots[app->snapshot_count++] = copy;
 	}
-	*copy = app->state;
+	*copy = *state;
 }
 
-void app_snapshot(struct sim_node *node, const struct app_item *it)
+static void report_checkpoint(struct sim_node *node, struct kv_state *state)
 {
 	struct sim *sim = node->sim;
+	const u64 seq = state->head.seq;
 	struct pbft_digest d;
 	u64 now;
 	int err;
@@ -87,25 +88,81 @@ void app_snapshot(struct sim_node *node, const struct app_item *it)
 	 * the log below it.
 	 */
 	if (node->disk.on || sim->ends || sim->plan.dead)
-		node->app.durable = node->app.state;
-	if (it->head.seq != node->app.state.head.seq)
-		sim_violation(sim, "replica %u: snapshot of %llu asked at %llu", node->id,
-			      (unsigned long long)it->head.seq,
-			      (unsigned long long)node->app.state.head.seq);
-	snapshot_keep(node);
-	app_digest(&node->app.state, &d);
+		node->app.durable = *state;
+	snapshot_keep(node, state);
+	app_digest(state, &d);
 	/* A corrupt state is correct again if the corrupted value has since been overwritten. */
-	if (node->app.state.corrupt && checker_same_state(node->sim, &node->app.state.head, &d)) {
-		node->app.state.corrupt = false;
-		node->app.durable = node->app.state;
+	if (state->corrupt && checker_same_state(node->sim, &state->head, &d)) {
+		state->corrupt = false;
+		node->app.durable = *state;
 		app_check_corrupt(node);
 	}
 	now = replica_enter(node);
-	err = pbft_checkpointed(node->core, now, it->head.seq, &d);
+	err = pbft_checkpointed(node->core, now, seq, &d);
 	replica_leave(node);
 	if (err)
 		sim_violation(sim, "replica %u: checkpointed(%llu) returns %d", node->id,
-			      (unsigned long long)it->head.seq, err);
+			      (unsigned long long)seq, err);
+}
+
+/* While faults last, one checkpoint in eight is slow. */
+u64 app_commit_time(struct sim_node *node)
+{
+	struct sim *sim = node->sim;
+
+	if (sim->now >= sim->plan.chaos || prng_below(&sim->rng_app, 8))
+		return 0;
+	return prng_range(&sim->rng_app, 1, 2 * sim->plan.cfg.t_base);
+}
+
+/* Like pbftd, wait for the checkpoints near the end of an epoch. */
+static void begin_commit(struct sim_node *node)
+{
+	struct sim *sim = node->sim;
+	struct sim_app *app = &node->app;
+	const u64 time = sim->plan.commit_time && !members_end(node) ? sim->plan.commit_time(node) : 0;
+	struct sim_event *ev;
+
+	app->checkpoint_waits = false;
+	if (!time) {
+		report_checkpoint(node, &app->state);
+		return;
+	}
+	app->committing = malloc(sizeof(*app->committing));
+	*app->committing = app->state;
+	ev = sim_event_add(sim, sim->now + time, SIM_EV_COMMITTED, node->id);
+	ev->gen = app->gen;
+	ev->arg = ++app->commits;
+}
+
+void app_commit_end(struct sim_node *node)
+{
+	struct kv_state *state = node->app.committing;
+
+	node->app.committing = NULL;
+	if (state)
+		report_checkpoint(node, state);
+	free(state);
+	if (node->app.checkpoint_waits)
+		begin_commit(node);
+}
+
+void app_commit_abort(struct sim_app *app)
+{
+	free(app->committing);
+	app->committing = NULL;
+	app->checkpoint_waits = false;
+}
+
+void app_snapshot(struct sim_node *node, const struct app_item *it)
+{
+	if (it->head.seq != node->app.state.head.seq)
+		sim_violation(node->sim, "replica %u: snapshot of %llu asked at %llu", node->id,
+			      (unsigned long long)it->head.seq,
+			      (unsigned long long)node->app.state.head.seq);
+	node->app.checkpoint_waits = true;
+	if (!node->app.committing || members_end(node))
+		app_commit_end(node);
 }
 
 /* ---- state transfer ------------------------------------------------------ */
@@ -197,7 +254,7 @@ void app_state_resp(struct sim_node *node, struct kv_state *state)
 	app->durable = app->state;
 	app->installed = app->state.head.seq;
 	app->fetching = false;
-	snapshot_keep(node);
+	snapshot_keep(node, &node->app.state);
 	sim->stats->state_transfers++;
 	app_check_corrupt(node);
 	if (!node->byz)

@@ -159,6 +159,8 @@ void app_work(struct sim_node *node)
 		app_drop_copies(app, item.head.seq, U64_MAX);
 		break;
 	case PBFT_OUT_FETCH_STATE:
+		while (app->committing)
+			app_commit_end(node);
 		app_fetch(node, &item);
 		break;
 	case PBFT_OUT_READ:
@@ -203,6 +205,7 @@ void app_unbind(struct sim_node *node, bool lose_tail)
 		app_drop_copies(app, app->installed, U64_MAX);
 		app->bound = false;
 		app->gen++;
+		app_commit_abort(app);
 		app->working = false;
 		app->fetching = false;
 		while (queue_head(app))
@@ -249,6 +252,7 @@ void app_free(struct sim_node *node)
 	while (queue_head(app))
 		queue_pop(app);
 	app_undo(node);
+	app_commit_abort(app);
 	app_forget_copies(node);
 	pbft_cache_free(app->cache);
 	app->cache = NULL;

@@ -95,6 +95,9 @@ struct sim_app {
 	bool settled;		/* the tentative batch has become final */
 	struct kv_state *snapshots[APP_SNAPSHOTS];	/* by seq */
 	u32 snapshot_count;
+	struct kv_state *committing;	/* the checkpoint that is being written, or NULL */
+	u32 commits;		/* how many of those have begun */
+	bool checkpoint_waits;	/* the present state is to follow it */
 	u64 installed;		/* sequence number of the last fetched state */
 	struct app_item queue[APP_QUEUE];
 	u32 q_head, q_tail;
@@ -140,6 +143,9 @@ void app_answer_read(struct sim_node *node, const struct app_item *it);
 /* app-snapshots.c */
 void app_digest(struct kv_state *state, struct pbft_digest *out);
 void app_snapshot(struct sim_node *node, const struct app_item *it);
+u64 app_commit_time(struct sim_node *node);
+void app_commit_end(struct sim_node *node);
+void app_commit_abort(struct sim_app *app);
 void app_drop_copies(struct sim_app *app, u64 below, u64 above);
 void app_fetch(struct sim_node *node, const struct app_item *it);
 void app_state_req(struct sim_node *node, u32 from, u64 seq);

@@ -206,6 +206,7 @@ void disk_synced(struct sim_node *node)
 	if (fault_at_flush(node, "before its records are durable"))
 		return;
 	pbft_set_flush_time(node->core, node->sim->now - d->busy_since);
+	pbft_flush_took(node->core, replica_now(node), node->sim->now - d->busy_since);
 	err = pbft_durable_sync(&d->durable);
 	d->busy = false;
 	if (err)

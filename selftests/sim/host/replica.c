@@ -335,6 +335,8 @@ void replica_timer(struct sim_node *node)
 		if (journal_behind(node))
 			return;	/* retried after the journal's next sync */
 		now = replica_enter(node);
+		if (node->disk.on && node->disk.busy)
+			pbft_flush_took(node->core, now, sim->now - node->disk.busy_since);
 		pbft_tick(node->core, now);
 		replica_leave(node);
 	} else {

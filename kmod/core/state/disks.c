@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Turns slow disks into back-pressure (Documentation/internals/slow-proposers.rst, "Slow disks").
+ * The proposer spreads its batches over the time that a checkpoint takes, and the backups excuse
+ * it for that, and for stalls that they share.
+ *
+ * Every excuse is credit on the clock of protocol/pace.c. So it ends at most one base timeout after
+ * its cause, and does not cover passing a client over.
+ */
+#include "core/internal.h"
+
+/*
+ * T is the base timeout. selftests/mutants/faults/disks.txt names the case that fails without each
+ * of these.
+ */
+#define STALL_PART	8	/* a wait of less than T / 8 excuses nothing */
+#define WAIT_PART	4	/* clients may wait T / 4: at the window's end, or for one batch */
+#define MARGIN_PART	2	/* a checkpoint may take longer than expected by a half */
+#define DECAY_PART	8	/* a quick checkpoint lowers the expected time by an eighth */
+
+static void excuse(struct pbft_core *c, u64 ns)
+{
+	struct pbft_pace *p = &c->pace;
+
+	/* The time since clock_at is still to be taken from the credit. */
+	p->credit = max(p->credit, min(ns, c->cfg.t_base) + c->now - p->clock_at);
+}
+
+/* The proposer writes what we write, and its disk may take as long again. */
+static void stalled(struct pbft_core *c, u64 took)
+{
+	if (took > c->cfg.t_base / STALL_PART)
+		excuse(c, took);
+}
+
+void pbft_flush_took(struct pbft_core *c, u64 now, u64 ns)
+{
+	pbft_set_now(c, now);
+	stalled(c, ns);
+}
+
+static bool checkpoint_is_due(const struct pbft_core *c)
+{
+	return c->disks.due_since && c->last_committed >= c->h + c->cfg.k;
+}
+
+u64 pbft_batch_gap(const struct pbft_core *c)
+{
+	const u64 spread = c->disks.expected + c->disks.expected / MARGIN_PART;
+	const u64 wait = c->cfg.t_base / WAIT_PART;
+
+	if (likely(spread <= wait) || !checkpoint_is_due(c))
+		return 0;
+	return min((spread - wait) / c->cfg.k, wait);
+}
+
+void pbft_disks_committed(struct pbft_core *c)
+{
+	u64 gap;
+
+	if (c->last_committed == c->h + c->cfg.k)
+		c->disks.due_since = c->now;
+	gap = pbft_batch_gap(c);
+	if (gap)
+		excuse(c, 2 * gap);
+}
+
+void pbft_disks_stable(struct pbft_core *c)
+{
+	struct pbft_disks *d = &c->disks;
+	/* A checkpoint that has waited for a view change says nothing about the disks. */
+	const bool timed = checkpoint_is_due(c) && !c->pending && d->due_since >= c->entered;
+
+	/* Requests have aged in a full window, where no primary could have ordered them. */
+	if (c->last_committed >= pbft_high(c))
+		stalled(c, c->now - c->commit_progress);
+	d->expected -= d->expected / DECAY_PART;
+	if (timed)
+		d->expected = max(d->expected, c->now - d->due_since);
+	d->due_since = c->now;
+}
+
+void pbft_snapshot_ask(struct pbft_core *c, u64 seq)
+{
+	pbft_emit_task(c, PBFT_OUT_SNAPSHOT, seq);
+	c->disks.own_since = c->disks.own_since ?: c->now;
+}
+
+/* The application may leave out a checkpoint that a batch has followed, but not the last one. */
+void pbft_snapshot_taken(struct pbft_core *c, u64 seq)
+{
+	pbft_disks_tick(c);
+	c->disks.own_since = c->delivered.seq > seq && !(c->delivered.seq % c->cfg.k) ? c->now : 0;
+}
+
+void pbft_disks_tick(struct pbft_core *c)
+{
+	if (pbft_within(c, c->disks.own_since, c->cfg.t_max))
+		stalled(c, c->now - c->disks.own_since);
+}

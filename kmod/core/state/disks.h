@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* How long the disks take, and what follows from that: see disks.c. */
+#ifndef PBFT_CORE_STATE_DISKS_H
+#define PBFT_CORE_STATE_DISKS_H
+
+#include "core/core.h"
+
+struct pbft_disks {
+	u64 due_since;		/* when the checkpoint after h became due */
+	u64 expected;		/* how long a checkpoint is expected to take to become stable */
+	u64 own_since;		/* since when our application works on a checkpoint, or 0 */
+};
+
+/* The proposer leaves this time between two batches. It is 0 unless checkpoints are slow. */
+u64 pbft_batch_gap(const struct pbft_core *c);
+
+/* Call these when c->last_committed has risen, and just before c->h rises. */
+void pbft_disks_committed(struct pbft_core *c);
+void pbft_disks_stable(struct pbft_core *c);
+/* Ask the application for checkpoint @seq, and note that it has reported one. */
+void pbft_snapshot_ask(struct pbft_core *c, u64 seq);
+void pbft_snapshot_taken(struct pbft_core *c, u64 seq);
+void pbft_disks_tick(struct pbft_core *c);
+
+#endif /* PBFT_CORE_STATE_DISKS_H */
