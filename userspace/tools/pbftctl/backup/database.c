@@ -110,6 +110,53 @@ int await_checkpoint(struct database *db, u64 deadline)
 }
 
 /*
+ * Get the replica's latest checkpoint. Return 1 if it is stable, 0 if not, or -1 without an answer.
+ * A replica whose digest differs from the stable one withdraws it, and fetches the state.
+ */
+static int ask_checkpoint(const struct database *db, u64 *seq, struct pbft_digest *root)
+{
+	struct pbft_nl_instance *inst;
+	struct pbft_nl *nl;
+	char err[512];
+	int ret = -1;
+
+	if (pbft_nl_connect(&nl, control_path(db->name), false, err, sizeof(err)))
+		return ret;
+	if (!pbft_nl_get(nl, db->name, &inst)) {
+		*seq = inst->st.checkpoint;
+		memcpy(root->b, inst->st.checkpoint_digest, sizeof(root->b));
+		ret = *seq == inst->st.stable && !(inst->st.flags & PBFT_F_FETCHING);
+		pbft_nl_instance_free(inst);
+	}
+	pbft_nl_close(nl);
+	return ret;
+}
+
+int open_confirmed(struct database *db, u64 deadline, struct pbft_store **st,
+		   const struct pbft_snapshot **confirmed)
+{
+	struct pbft_digest root;
+	u64 least, seq;
+	int stable, rc = read_last_checkpoint(db, &least);
+
+	for (; !rc; poll(NULL, 0, POLL_MS)) {
+		const bool late = now_ns() >= deadline || !pbft_store_in_use(db->dir);
+
+		stable = ask_checkpoint(db, &seq, &root);
+		if (stable > 0 && seq < least)
+			stable = 0;
+		if (!stable && !late)
+			continue;
+		rc = open_database(db, true, st);
+		*confirmed = !rc && stable > 0 ? pbft_store_snapshot(*st, seq, &root) : NULL;
+		if (rc || *confirmed || late || stable < 0)
+			break;
+		pbft_store_close(*st);
+	}
+	return rc;
+}
+
+/*
  * Does this cluster keep its membership in the replicated state? It does if the daemon has stored a
  * certificate of the cluster's first start (PBFT_CERT_JOIN) or of its initial membership
  * (PBFT_CERT_BOOTSTRAP).

@@ -23,6 +23,13 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
  */
 int await_checkpoint(struct database *db, u64 deadline);
 /*
+ * Open the database with its checkpoints, and set *@confirmed to one of them that is stable and no
+ * older than the present newest. Wait for one until @deadline. Set it to NULL if there is none, or if
+ * the replica cannot be asked.
+ */
+int open_confirmed(struct database *db, u64 deadline, struct pbft_store **st,
+		   const struct pbft_snapshot **confirmed);
+/*
  * Set *@lacks if the database should contain the cluster's membership but does not yet. A cluster
  * with administrators keeps its membership in the replicated state, but first writes it there some
  * seconds after the cluster's first start.

@@ -82,7 +82,8 @@ enum confirmed {
 	CONFIRMED_EPOCH,	/* the state, and the epoch in the header */
 };
 
-static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirmed confirmed)
+static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirmed confirmed,
+		       bool stable)
 {
 	static const char doubt[] = " (unconfirmed)";
 	char id[2 * PBFT_DIGEST_LEN + 1], root[2 * PBFT_DIGEST_LEN + 1];
@@ -93,6 +94,8 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirme
 		struct json_object *o = info_json(info), *list;
 
 		put_bool(o, "attested", confirmed);
+		if (stable)
+			put_bool(o, "stable", true);
 		if (confirmed) {
 			list = json_object_new_array();
 			put_json(o, "unconfirmed", list);
@@ -152,7 +155,7 @@ static int output_commit(struct pbft_new_file *f)
 }
 
 static int write_snapshot(struct database *db, struct pbft_store *st, bool checkpoint,
-			  struct output_file *out)
+			  const struct pbft_snapshot *confirmed, struct output_file *out)
 {
 	const bool piped = !strcmp(out->path, "-");
 	const struct pbft_snap_file f = {
@@ -166,17 +169,21 @@ static int write_snapshot(struct database *db, struct pbft_store *st, bool check
 		return failed(db->cmd, "%s: the database has no checkpoint: stop the replica, and save its last state",
 			      db->dir);
 	progress_begin("saving");
-	if (pbft_snap_save(st, checkpoint ? st->snapshots[st->n_snapshots - 1] : NULL, &f, &info, err))
+	if (pbft_snap_save(st, confirmed ?: checkpoint ? st->snapshots[st->n_snapshots - 1] : NULL, &f,
+			   &info, err))
 		return failed(db->cmd, "%s", err);
 	rc = output_commit(&out->file);
 	if (rc)
 		return failed(db->cmd, "%s cannot be written: %s", f.name, strerror(-rc));
-	print_info(out->file.path ? stdout : stderr, &info, CONFIRMED_NOTHING);
+	print_info(out->file.path ? stdout : stderr, &info, CONFIRMED_NOTHING, confirmed);
+	if (!confirmed && !(wants_json && !out->file.path))
+		print_warning("the state matches this replica's own digests, but it is not known whether a quorum has confirmed it; only a running replica of a working cluster can tell");
 	return 0;
 }
 
 static int save(struct database *db, struct output_file *out, bool last, u64 deadline)
 {
+	const struct pbft_snapshot *confirmed = NULL;
 	struct pbft_store *st;
 	bool running, early;
 	int rc;
@@ -194,12 +201,13 @@ static int save(struct database *db, struct output_file *out, bool last, u64 dea
 		failed(db->cmd, "%s: timeout; the replica reaches no new checkpoint. Stop it and save its last state, or use --last-checkpoint",
 		       db->dir);
 	running = pbft_store_in_use(db->dir);
-	rc = rc ?: open_database(db, running || last, &st);
+	rc = rc ?: running ? open_confirmed(db, last ? 0 : deadline, &st, &confirmed) :
+			     open_database(db, last, &st);
 	if (rc)
 		return rc;
 	if (running)
 		setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICE);
-	rc = write_snapshot(db, st, running || last, out);
+	rc = write_snapshot(db, st, running || last, confirmed, out);
 	pbft_store_close(st);
 	return rc;
 }
@@ -323,7 +331,7 @@ static int run_verify(const struct command *cmd, int argc, char **argv)
 		rc = attest(cmd, &c, key, &info, deadline - began) ?:
 		     check_epoch(cmd, &c, &info, &confirmed);
 	if (!rc)
-		print_info(stdout, &info, confirmed);
+		print_info(stdout, &info, confirmed, false);
 	pbft_snap_info_free(&info);
 	pbft_cluster_free(&c);
 	return rc;
@@ -377,7 +385,7 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 		close(f.fd);
 	}
 	if (!rc)
-		print_info(stdout, &info, CONFIRMED_NOTHING);
+		print_info(stdout, &info, CONFIRMED_NOTHING, false);
 	if (!rc && !wants_json)
 		printf("Restored to %s. Start each replica once with --genesis and a new journal.\n",
 		       o.dir);
