@@ -498,6 +498,15 @@ static u64 kernel_stable(struct pbft_backend *b)
 	return stable;
 }
 
+static void kernel_force_checkpoint(struct pbft_backend *b)
+{
+	struct kernel *k = to_kernel(b);
+
+	if (!open_admin(k))
+		pbft_nl_force_checkpoint(k->admin, k->name);
+	b->err[0] = 0;
+}
+
 static int kernel_refresh_generation(struct pbft_backend *b)
 {
 	struct pbft_nl_instance *inst = kernel_instance(b);
@@ -663,6 +672,7 @@ static const struct pbft_backend_ops kernel_ops = {
 	.query_health = kernel_query_health,
 	.votes = kernel_votes,
 	.stable = kernel_stable,
+	.force_checkpoint = kernel_force_checkpoint,
 	.refresh_generation = kernel_refresh_generation,
 	.set_key = kernel_set_key,
 	.peer_send = kernel_peer_send,

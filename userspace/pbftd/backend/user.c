@@ -220,6 +220,11 @@ static u64 user_stable(struct pbft_backend *b)
 	return st.h;
 }
 
+static void user_force_checkpoint(struct pbft_backend *b)
+{
+	pbft_replica_force_checkpoint(to_user(b)->replica);
+}
+
 static int user_set_key(struct pbft_backend *b, u8 generation)
 {
 	return pbft_replica_set_key(to_user(b)->replica, generation);
@@ -333,6 +338,7 @@ static const struct pbft_backend_ops user_ops = {
 	.set_addresses = user_set_addresses,
 	.add_limit_clients = pbft_user_add_limit_clients,
 	.stable = user_stable,
+	.force_checkpoint = user_force_checkpoint,
 	.set_key = user_set_key,
 	.peer_send = user_peer_send,
 	.peer_mtu = user_peer_mtu,

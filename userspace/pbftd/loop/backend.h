@@ -50,6 +50,8 @@ struct pbft_backend_ops {
 	void (*usage)(struct pbft_backend *b, u64 seq, const struct pbft_nl_usage *usage);
 	/* Return the sequence number of the last stable checkpoint, or 0 if it is unknown. */
 	u64 (*stable)(struct pbft_backend *b);
+	/* Ask the proposer to reach the next checkpoint with null batches. It may decline. */
+	void (*force_checkpoint)(struct pbft_backend *b);
 	/*
 	 * Refresh pbft_backend.generation, because an administrator may have advanced it. Return 0,
 	 * or -EAGAIN if it cannot be read now.

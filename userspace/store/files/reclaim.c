@@ -82,8 +82,12 @@ int pbft_store_reclaim(struct pbft_store *st, u64 *next, u64 ns)
 	MDB_stat stat;
 	u32 at = 0, run;
 	u64 until;
-	int err = pbft_store_commit(st) ?: find_free(st, *next, pages);
+	int err;
 
+	/* A writer may be reusing the free pages. */
+	if (st->txn || pbft_store_busy(st))
+		return 1;
+	err = find_free(st, *next, pages);
 	mdb_env_info(st->env, &info);
 	mdb_env_stat(st->env, &stat);
 	for (until = now_ns() + ns; !err && at < STEP_PAGES; at += run ?: 1) {
@@ -96,6 +100,14 @@ int pbft_store_reclaim(struct pbft_store *st, u64 *next, u64 ns)
 	}
 	*next += at;
 	return err ?: *next <= info.me_last_pgno;
+}
+
+u64 pbft_store_allocated(const struct pbft_store *st)
+{
+	struct stat file;
+	int fd;
+
+	return mdb_env_get_fd(st->env, &fd) || fstat(fd, &file) ? 0 : 512ull * file.st_blocks;
 }
 
 static int write_copy(struct pbft_store *st, int dir)

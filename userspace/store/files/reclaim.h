@@ -17,13 +17,21 @@
  * file, which the requester reads through the descriptor that it has kept open.
  */
 #define PBFT_RECLAIM_FILE	"compact"
+/*
+ * The space of a deleted value is free after so many checkpoints. The value first stays in the
+ * daemon's last two checkpoints, and then in its undo log. The pages of that log become free
+ * another two checkpoints later.
+ */
+#define PBFT_RECLAIM_CHECKPOINTS	6
 
 /*
- * Commit, then spend about @ns nanoseconds punching holes for free LMDB pages from number *@next
+ * Spend about @ns nanoseconds punching holes for free LMDB pages from number *@next
  * on, and advance *@next. Return 1 if more remain, 0 at the end, or -errno with a message in
  * st->err. After -EOPNOTSUPP the store is intact.
  */
 int pbft_store_reclaim(struct pbft_store *st, u64 *next, u64 ns);
+/* Return the bytes that the file takes on the disk. */
+u64 pbft_store_allocated(const struct pbft_store *st);
 
 /*
  * Replace the file of @st, which is open for writing, by a compact copy. The caller then closes

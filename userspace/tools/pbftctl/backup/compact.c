@@ -11,12 +11,6 @@
 
 #define POLL_MS		50
 /*
- * How many checkpoints to wait for before compacting, so that the space of deleted values becomes
- * free. A deleted value first stays in the daemon's last two checkpoints, and then in its undo log.
- * The pages of that log become free another two checkpoints later.
- */
-#define CHECKPOINTS	6
-/*
  * How long to wait for one checkpoint. The wait needs a limit, because a cluster without a quorum
  * takes no checkpoints.
  */
@@ -74,7 +68,7 @@ static int ask_daemon(struct database *db, int dir, u64 deadline)
 	struct stat sb;
 	int fd, rc = 0;
 
-	for (u32 i = 0; !rc && i < CHECKPOINTS; i++)
+	for (u32 i = 0; !rc && i < PBFT_RECLAIM_CHECKPOINTS; i++)
 		rc = await_checkpoint(db, min(until, now_ns() + CHECKPOINT_NS));
 	if (rc == EXIT_TIMEOUT)
 		print_warning("timed out waiting for a checkpoint; recently deleted values may keep their space until the next compaction");
