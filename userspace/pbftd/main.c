@@ -293,7 +293,11 @@ static int run_voter(struct daemon *d)
 	if (rc < 0 && d->manager->listeners.first && pbft_has_admins(d->config) &&
 	    d->store->apply->failed.number)
 		return run_failure_vote(d);
-	return rc;
+	if (rc != -EIO || !d->store || !d->store->met_damage || d->store->awaits_repair)
+		return rc;
+	pbft_log(LOG_ERR, "%s; the replica restarts, and verifies its database", d->err);
+	snprintf(d->damage, sizeof(d->damage), "%.*s", PBFT_ERR_MAX - 1, d->err);
+	return PBFT_RESTART_REPLICA;
 }
 
 static int run_daemon(struct daemon *d)

@@ -5,6 +5,7 @@
 
 #include "apply/service_version.h"
 #include "daemon.h"
+#include "store/verify/scrub.h"
 #include "pbftd/backend/control.h"
 #include "pbftd/membership/failure_vote.h"
 #include "pbftd/first_start.h"
@@ -128,6 +129,35 @@ static int check_version(struct daemon *d)
 	return pbft_daemon_error(d, rc, d->store->err);
 }
 
+/*
+ * If damage has stopped the replica, find the pages that must be fetched. If all match their
+ * digests, the peers have the same records, and the error stands.
+ */
+static int find_damage(struct daemon *d)
+{
+	struct pbft_store *st = d->store;
+	u32 found = 0;
+	int ret;
+
+	if (!d->damage[0])
+		return 0;
+	starts(d, "verifies its damaged database");
+	ret = pbft_store_begin(st);
+	for (u32 page = 0; ret >= 0 && page < PBFT_TREE_PAGES; page++) {
+		ret = pbft_tasks_pause(d, 0) ? -EINTR : pbft_scrub_current(st, page);
+		__set_bit(page, ret ? st->damaged : st->sound);
+		found += ret > 0;
+	}
+	st->awaits_repair = ret >= 0 && (found || !pbft_store_counts_match(st));
+	pbft_store_abort(st);
+	if (!st->awaits_repair)
+		return pbft_daemon_error(d, ret < 0 ? ret : -EIO, d->damage);
+	d->damage[0] = 0;
+	pbft_log(LOG_WARNING, "%u of the database's pages are damaged: the replica executes nothing until it has fetched them from its peers",
+		 found);
+	return 0;
+}
+
 static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 {
 	const struct pbft_cluster *c = d->config->cluster;
@@ -142,6 +172,8 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 	o->store.stop_fd = d->sigfd;
 	o->store.summed = c && c->state_format == 2;
 	o->store.background = true;
+	/* A vote on a failure of the service relies on it: see enter_epoch(). */
+	o->store.every_checkpoint = o->exec.service;
 	if (o->exec.service)
 		rc = start_services(d);
 	rc = rc ?: pbft_apply_open(&d->store, &o->store, d->err, sizeof(d->err));
@@ -150,7 +182,7 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 	d->store->apply->execute_vote = pbft_vote_execute;
 	if (d->store->lost[0])
 		pbft_log(LOG_WARNING, "%s", d->store->lost);
-	return check_version(d) ?: skip_operations(d);
+	return find_damage(d) ?: check_version(d) ?: skip_operations(d);
 }
 
 /*
@@ -388,7 +420,7 @@ void pbft_daemon_stop_replica(struct daemon *d)
 		pbft_app_finish(d->app);
 	failed = d->app && pbft_app_error(d->app);
 	close_replica(d);
-	if (failed || d->err[0])
+	if (failed || d->err[0] || d->damage[0])
 		close_state(d);
 	pbft_control_close(d->control, d->err);
 	d->control = NULL;

@@ -88,6 +88,8 @@ static void copy_from_writer(struct pbft_store *st, const struct pbft_store *w)
 	st->sums = w->sums;
 	st->summed = w->summed;
 	st->prepared = w->prepared;
+	memcpy(st->compared, w->compared, sizeof(st->compared));
+	memcpy(st->mismatch, w->mismatch, sizeof(st->mismatch));
 	for (u32 i = 0; i < ARRAY_SIZE(st->damaged); i++)
 		st->damaged[i] |= w->damaged[i];
 }

@@ -7,8 +7,12 @@
 #define BUCKETS_MIN	4096
 /* If the cache has more bytes than this, a commit evicts its clean records. */
 #define BYTES_KEPT	(2u << 20)
-/* If the cache has more bytes than this, it is written to LMDB before the commit. */
+/*
+ * If the cache has more bytes than this, it is written to LMDB before the commit. The executing
+ * thread then has to commit, so a store with a thread for that gets room for several checkpoints.
+ */
 #define BYTES_MAX	(32u << 20)
+#define BYTES_MAX_BACKGROUND	(128u << 20)
 #define SPILLED_MAX	(48u << 20)
 
 static bool is_cached(enum pbft_table table)
@@ -206,7 +210,9 @@ int pbft_wcache_replace(struct pbft_store *st, const MDB_val *key, const MDB_val
 
 int pbft_wcache_enforce_limit(struct pbft_store *st)
 {
-	return st->cache.bytes > BYTES_MAX || st->cache.many_tombstones ? pbft_store_begin(st) : 0;
+	const size_t most = st->opts.background ? BYTES_MAX_BACKGROUND : BYTES_MAX;
+
+	return st->cache.bytes > most || st->cache.many_tombstones ? pbft_store_begin(st) : 0;
 }
 
 int pbft_wcache_put(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,

@@ -44,7 +44,8 @@ static int update_pages(struct pbft_store *st, struct pbft_tree *tree, u32 mid, 
 	for (u32 i = mid * PBFT_TREE_FANOUT; i < (mid + 1) * PBFT_TREE_FANOUT; i++) {
 		if (!test_bit(i, st->dirty))
 			continue;
-		err = pbft_page_current(st, i, &tree->page[i]);
+		err = test_bit(i, st->mismatch) ? pbft_store_damaged(st, "a page does not match its digest") :
+						  pbft_page_current(st, i, &tree->page[i]);
 		if (err == -EIO && tree == &st->tree)
 			mark_damaged(st, i, &tree->page[i]);
 		else if (err)

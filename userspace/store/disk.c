@@ -85,10 +85,12 @@ int pbft_store_prealloc_lock(struct pbft_store *st)
 /* Sync the directory @name, relative to the database's, so that its new entries are durable. */
 static int sync_dir(struct pbft_store *st, const char *name)
 {
+	const char *dir = st->opts.dir;
 	char path[4096];
 	int fd, rc;
 
-	if (snprintf(path, sizeof(path), "%s%s", st->opts.dir, name) >= (int)sizeof(path))
+	mdb_env_get_path(st->env, &dir);
+	if (snprintf(path, sizeof(path), "%s%s", dir, name) >= (int)sizeof(path))
 		return refuse(st, ENAMETOOLONG);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	/* Without read permission the directory cannot be opened for fsync(), so skip it. */

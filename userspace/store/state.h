@@ -57,6 +57,7 @@ struct pbft_store_opts {
 	bool summed;		/* a new database uses homomorphic page hashes (state format 2) */
 	bool migrate;		/* propose to the other voters to switch to state format 2 */
 	bool background;	/* a thread may commit the checkpoints */
+	bool every_checkpoint;	/* leave none out, even if execution must wait for that thread */
 	bool no_snapshots;		/* do not rebuild snapshots from the undo log */
 	/*
 	 * Once this descriptor is readable, the verification that @check requests is aborted with
@@ -227,6 +228,12 @@ struct pbft_store {
 	u32 prepared;
 	DECLARE_BITMAP(sound, PBFT_TREE_PAGES);	/* pages that this process has verified */
 	DECLARE_BITMAP(damaged, PBFT_TREE_PAGES);	/* pages that were found damaged */
+	/* Pages that were compared with their digests before a write, and those that differed. */
+	DECLARE_BITMAP(compared, PBFT_TREE_PAGES);
+	DECLARE_BITMAP(mismatch, PBFT_TREE_PAGES);
+	bool met_damage;	/* pbft_store_damaged() has been called */
+	bool wants_scrub;	/* a read has met damage */
+	bool awaits_repair;	/* nothing may execute until a fetched state is installed */
 	bool btree_corrupt;	/* LMDB's B-tree is corrupt, so all pages must be replaced */
 	struct pbft_page_sum sum;
 	u32 n_snapshots;

@@ -145,6 +145,7 @@ void pbft_sums_free(struct pbft_store *st)
 		return;
 	pbft_expander_free(&st->sums->expander);
 	munmap(st->sums, sizeof(*st->sums));
+	memset(st->compared, 0, sizeof(st->compared));
 	st->sums = NULL;
 }
 

@@ -30,6 +30,7 @@ int pbft_store_fail(struct pbft_store *st, const char *what, int rc)
 
 int pbft_store_damaged(struct pbft_store *st, const char *what)
 {
+	st->met_damage = true;
 	return pbft_store_error(st, -EIO, "%s: the database is damaged: %s", st->opts.dir, what);
 }
 

@@ -85,6 +85,26 @@ static int update_leaf(const struct write *w)
 	return pbft_store_put(st, st->leaf, lk.b, lk.len, &leaf, len);
 }
 
+/*
+ * The next digest of a page without a homomorphic hash is computed from its stored records. So
+ * compare those with the present digest before the first write, or damage would become part of it.
+ */
+static int compare_page(struct pbft_store *st, u32 page)
+{
+	struct pbft_tree_node node;
+	int err;
+
+	if (test_bit(page, st->dirty) || test_bit(page, st->compared))
+		return 0;
+	err = pbft_page_current(st, page, &node);
+	if (err && err != -EIO)
+		return err;
+	__set_bit(page, st->compared);
+	if (err || !pbft_tree_node_eq(&node, &st->tree.page[page]))
+		__set_bit(page, st->mismatch);
+	return 0;
+}
+
 static bool is_same(const MDB_val *a, const MDB_val *b)
 {
 	if (!a || !b)
@@ -115,7 +135,8 @@ int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, 
 	err = table == PBFT_TABLE_KV ? pbft_key_log_add(st, w.page, key) : 0;
 	if (err || is_same(w.old, val))
 		return err;
-	err = pbft_undo_add(st, table, key, w.old) ?: table == PBFT_TABLE_KV ? update_sum(&w) : 0;
+	err = compare_page(st, w.page) ?: pbft_undo_add(st, table, key, w.old) ?:
+	      table == PBFT_TABLE_KV ? update_sum(&w) : 0;
 	if (err)
 		return err;
 	__set_bit(w.page, st->dirty);

@@ -125,7 +125,6 @@ static void test_interruption(struct pbft_store *src)
 {
 	const struct pbft_store_opts reader = { .dir = test_path("fails"), .read_only = true };
 	char err[PBFT_ERR_MAX];
-	u32 staged = 0;
 
 	sink = test_store("fails", 1);
 	test_fill(sink, 20, 5);
@@ -137,12 +136,7 @@ static void test_interruption(struct pbft_store *src)
 	ok(pbft_store_open(&sink, &reader, err, sizeof(err)) == -ENODATA,
 	   "a read-only open refuses a half-installed state: %s", err);
 	sink = test_store("fails", 1);
-	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
-		staged += sink->staged[i];
-	ok(!sink->head.seq && !sink->used && !pbft_store_verify(sink) && staged > 500,
-	   "after a failed installation, a replica starts empty with %u staged pages", staged);
-	ok(!transfer(src) && same_state(src, sink),
-	   "a second installation succeeds after the failed one: %s", sink->err);
+	ok(same_state(src, sink), "the next start finishes the installation, without a peer");
 	pbft_store_close(sink);
 }
 

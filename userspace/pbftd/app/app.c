@@ -215,7 +215,7 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 	b->lost = false;
 	if (app->st)
 		check_store(app, pbft_origin_check_bind(&app->origin, app->st, b));
-	rc = b->ops->bind(b, app->st ? &app->st->head : &beginning);
+	rc = b->ops->bind(b, app->st && !app->st->awaits_repair ? &app->st->head : &beginning);
 	if (rc == -ENETDOWN)
 		return rc;
 	check_backend(app, rc);
@@ -340,6 +340,13 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 		pbft_app_flush(app);
 		if (!failed(app))
 			check_store(app, pbft_xfer_tick(app->xfer, now));
+	}
+	if (app->rebind_at && now >= app->rebind_at) {
+		app->rebind_at = 0;
+		if (app->st->awaits_repair && !pbft_xfer_active(app->xfer)) {
+			app->backend->ops->force_checkpoint(app->backend);
+			app->backend->lost = true;
+		}
 	}
 	recover(app, now);
 	if (failed(app) || app->backend->lost)

@@ -62,6 +62,8 @@ struct pbft_app {
 	 * A requested state transfer. It starts once the backend has been sent all pending results.
 	 */
 	struct app_fetch fetch;
+	bool checkpoint_waits;	/* a checkpoint of the present state waits for the previous one */
+	u64 rebind_at;		/* see drop_for_repair() */
 	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce announce;
 	struct pbft_time_budget open_share;
@@ -138,8 +140,8 @@ static inline bool may_cache(const struct pbft_app *app)
 
 /*
  * Collect the checkpoint digest that is computed in the background, and queue it for the backend
- * (batches.c). Return false if no computation was started, or if it is still running and @wait is
- * false.
+ * (batches.c). Then start the checkpoint that has waited for it. Return false if no computation was
+ * started, or if it is still running and @wait is false.
  */
 bool pbft_app_collect(struct pbft_app *app, bool wait);
 void pbft_app_report_progress(struct pbft_app *app, u64 now);

@@ -131,6 +131,17 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 }
 
 /*
+ * A damaged state is bound as an empty one, so that the replica has a state fetched. It delivers
+ * batches instead while the logs still begin with the first. Then bind again later.
+ */
+static bool drop_for_repair(struct pbft_app *app)
+{
+	if (app->st->awaits_repair && !app->rebind_at)
+		app->rebind_at = now_ns() + NSEC_PER_SEC;
+	return app->st->awaits_repair;
+}
+
+/*
  * Must batch @seq be dropped? It must if the daemon has failed, or is still checking that its peers
  * were restored from the same snapshot (is_held()). Batches after the epoch's end are dropped too,
  * so that no client gets their results, and so are those that a stopping daemon could not keep.
@@ -139,7 +150,7 @@ static bool must_drop_batch(struct pbft_app *app, u64 seq)
 {
 	if (failed(app) || !app->st)
 		return failed(app);
-	if (is_held(app) || app->dropping)
+	if (is_held(app) || app->dropping || drop_for_repair(app))
 		return true;
 	check_store(app, pbft_apply_members(app->st));
 	return failed(app) || !pbft_epoch_executes(pbft_apply_epoch_end(app->st), seq);
@@ -206,6 +217,13 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	if (app->xfer && count)
 		pbft_xfer_account_work(app->xfer);
 	app->fetch.wanted = false;
+	/*
+	 * The window has room, so the others are ahead of our disk. Leave out a checkpoint that still
+	 * has to wait. No batch follows the window's last checkpoint, so all replicas take that one.
+	 */
+	if (app->checkpoint_waits)
+		pbft_app_collect(app, app->st->opts.every_checkpoint);
+	app->checkpoint_waits = false;
 	a = next_answer(app, head->seq);
 	if (!a)
 		return;
@@ -259,7 +277,7 @@ void pbft_app_end_tentative(struct pbft_app *app)
 	app->stopping = true;
 }
 
-bool pbft_app_collect(struct pbft_app *app, bool wait)
+static bool collect_one(struct pbft_app *app, bool wait)
 {
 	struct pbft_log_head head;
 	struct pbft_digest root;
@@ -276,6 +294,17 @@ bool pbft_app_collect(struct pbft_app *app, bool wait)
 	a->root = root;
 	app->open->count++;
 	return true;
+}
+
+bool pbft_app_collect(struct pbft_app *app, bool wait)
+{
+	const bool collected = collect_one(app, wait);
+
+	if (!app->checkpoint_waits || failed(app) || pbft_store_checkpoint_pending(app->st))
+		return collected;
+	app->checkpoint_waits = false;
+	check_store(app, pbft_store_checkpoint_start(app->st));
+	return collect_one(app, wait) || collected;
 }
 
 void pbft_app_finish(struct pbft_app *app)
@@ -296,7 +325,6 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 								   seq, &none));
 		return;
 	}
-	pbft_app_collect(app, true);
 	check_store(app, pbft_tentative_confirm(app->st));
 	if (failed(app))
 		return;
@@ -304,7 +332,7 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 		fail(app, "internal error: a checkpoint was requested for a batch that is not the last executed one");
 		return;
 	}
-	check_store(app, pbft_store_checkpoint_start(app->st));
+	app->checkpoint_waits = true;
 	/*
 	 * Wait for the digest of an epoch's last checkpoint, because the daemon must sign it next.
 	 */

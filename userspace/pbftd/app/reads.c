@@ -21,7 +21,8 @@
 static bool can_read(struct pbft_app *app)
 {
 	pbft_app_flush(app);
-	return !failed(app) && !app->answering && !app->open->count && !is_held(app);
+	return !failed(app) && !app->answering && !app->open->count && !is_held(app) &&
+	       !app->st->awaits_repair;
 }
 
 /*
@@ -36,6 +37,12 @@ static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64
 	const int rc = pbft_offers_enable(app->st, b->takes_entries) ?:
 		       pbft_apply_read(app->st, read, &res, &ans.since);
 
+	/* The other replicas answer this read, until the scrub has repaired the damage. */
+	if (rc == -EIO && app->st->met_damage) {
+		app->st->wants_scrub = true;
+		app->waiters.wanted.kind = PBFT_WAIT_NONE;
+		return;
+	}
 	if (rc < 0) {
 		check_store(app, rc);
 		return;

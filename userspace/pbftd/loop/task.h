@@ -30,6 +30,7 @@ struct daemon {
 	/* An earlier run of pbftd may have executed and answered the batches up to this number. */
 	u64 executed;
 	bool no_tentative;	/* tentative execution is off, because the service has failed */
+	char damage[PBFT_ERR_MAX];	/* the error for which the replica restarts, or "" */
 	char err[PBFT_ERR_MAX + 256];
 };
 

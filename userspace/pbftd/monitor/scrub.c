@@ -2,7 +2,7 @@
 /*
  * The background scrub reads the whole database, so that damage is found before a client needs the
  * record. It runs after each start and each state transfer, because neither verifies the data that
- * has not changed, and otherwise once a day.
+ * has not changed. It also runs when a read has met damage, and otherwise once a day.
  *
  * A thread does the reading, so the event loop never waits for the disk or for a large page. That
  * thread only names suspect pages. The event loop confirms and repairs the damage (app/recovery.h).
@@ -19,6 +19,7 @@
 
 #define SOON		(5 * NSEC_PER_SEC)	/* leaves a replica time to catch up first */
 #define AFTER_DAMAGE	(600 * NSEC_PER_SEC)
+#define ASKED_EVERY	(60 * NSEC_PER_SEC)	/* reads start at most one pass in this time */
 #define DAILY		(86400 * NSEC_PER_SEC)
 #define STEP		(10 * NSEC_PER_MSEC)
 #define SHARE		10	/* the thread works for at most one part in this many of the time */
@@ -26,6 +27,7 @@
 
 struct scrub {
 	u64 next;		/* when the next pass begins */
+	u64 asked_at;		/* when a read last started one */
 	u32 installs;		/* st->installs when we last looked */
 	/* These exist during a pass. While @stepping, the thread owns @pass and @took. */
 	struct pbft_worker *worker;
@@ -94,6 +96,12 @@ static int run(struct pbft_task *t, u64 now)
 	if (s->installs != t->d->store->installs)
 		s->next = min(s->next, now + SOON);
 	s->installs = t->d->store->installs;
+	if (t->d->store->wants_scrub && (!s->asked_at || now >= s->asked_at + ASKED_EVERY)) {
+		pbft_log(LOG_WARNING, "a read has met damage in the database, and is not answered: the scrub looks for it");
+		s->asked_at = now;
+		s->next = now;
+	}
+	t->d->store->wants_scrub = false;
 	if (!s->pass && now >= s->next)
 		begin_pass(t, now);
 	if (s->stepping && pbft_worker_has_finished(s->worker)) {

@@ -244,6 +244,10 @@ static int run(struct pbft_task *t, u64 now)
 {
 	struct daemon *d = t->d;
 
+	if (d->store->awaits_repair) {
+		t->due = now + IDLE;
+		return 0;
+	}
 	if (now < t->due && !d->store->apply->wakes_voter && !d->announce->changed)
 		return 0;
 	d->store->apply->wakes_voter = false;

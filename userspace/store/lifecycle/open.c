@@ -8,8 +8,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "lib/health/activity.h"
+#include "lib/log/log.h"
 #include "lib/netlink/control_socket.h"
 #include "store/cache.h"
+#include "store/changes.h"
 #include "store/offline.h"
 #include "store/replace/install.h"
 #include "store/sums.h"
@@ -117,11 +119,27 @@ static int load_paging(struct pbft_store *st)
 	return err;
 }
 
-static int reset_if_partial(struct pbft_store *st)
+/* Finish an installation that was interrupted, or else erase what it has left. */
+static int finish_partial(struct pbft_store *st)
 {
-	const int ret = pbft_store_discard_partial(st);
+	int err = pbft_store_check_complete(st);
 
-	return ret <= 0 ? ret : write_fresh(st) ?: pbft_store_write_head(st);
+	if (err != -ENODATA || st->opts.read_only)
+		return err;
+	pbft_log(LOG_NOTICE, "%s: a state transfer was interrupted; installing the rest of its state",
+		 st->opts.dir);
+	/* Commit first, because an aborted transaction would take the handles of the tables with it. */
+	err = pbft_store_end_txn(st) ?: pbft_store_begin(st) ?: load_paging(st) ?:
+	      pbft_store_load_tree(st, NULL, &st->tree) ?: load_stage(st) ?: pbft_install_resume(st);
+	if (err != -EIO || !st->met_damage)
+		return err ?: pbft_store_begin(st);
+	pbft_store_abort(st);
+	pbft_store_reset_staged(st);
+	memset(st->dirty, 0, sizeof(st->dirty));
+	memset(st->damaged, 0, sizeof(st->damaged));
+	st->head = (struct pbft_log_head){ 0 };
+	return pbft_store_begin(st) ?: pbft_store_discard_partial(st) ?: write_fresh(st) ?:
+	       pbft_store_write_head(st);
 }
 
 static int write_run(struct pbft_store *st, bool clean)
@@ -155,7 +173,7 @@ static int load(struct pbft_store *st)
 		err = open_dbis(st, fresh);
 	if (!err)
 		err = fresh ? write_fresh(st) :
-			      pbft_store_check_identity(st) ?: reset_if_partial(st);
+			      pbft_store_check_identity(st) ?: finish_partial(st);
 	err = err ?: load_paging(st);
 	if (!err && !fresh)
 		err = pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
@@ -174,6 +192,7 @@ static int load(struct pbft_store *st)
 		/* LMDB keeps table handles only if the transaction that opened them commits. */
 		err = pbft_store_end_txn(st);
 	} else {
+		pbft_patches_unlink(st);
 		err = write_run(st, false) ?: pbft_store_commit(st);
 	}
 	if (!err)
@@ -269,7 +288,7 @@ static bool is_daemons_file(const char *name)
 	static const char *const names[] = {
 		".", "..", "lock.mdb", PBFT_MEMBERS_DIR, PBFT_STORE_LOCK, PBFT_CHECKPOINTS_FILE,
 		PBFT_CONTROL_FILE, PBFT_LAST_ERROR_FILE, PBFT_ACTIVITY_FILE, PBFT_LEASE_CLOCK_FILE,
-		PBFT_RETENTION_FILE, "lost+found",
+		PBFT_RETENTION_FILE, PBFT_CHANGES_FILE, "lost+found",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)

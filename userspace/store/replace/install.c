@@ -115,12 +115,18 @@ static int replace_pages(struct pbft_install *in)
 	 */
 	in->before.summed = in->was_summed || st->summed;
 	measure_tables(in);
-	err = pbft_install_merge(in) ?: patch_pages(in);
+	err = pbft_install_merge(in);
 	for (u32 i = PBFT_TREE_SPACE_PAGES; !err && i < PBFT_TREE_PAGES; i++)
 		if (test_bit(i, in->pages))
 			err = install_sessions(in, i);
+	/* Patches need no view of the old state, and it would keep LMDB from reusing pages. */
 	mdb_txn_abort(in->before.txn);
-	return err;
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
+		if (test_bit(i, in->pages)) {
+			__set_bit(i, st->dirty);
+			__clear_bit(i, st->mismatch);
+		}
+	return err ?: patch_pages(in);
 }
 
 /*
@@ -155,17 +161,16 @@ static int adopt_format(struct pbft_install *in)
 	return pbft_store_write_identity(st) ?: pbft_sums_erase(st);
 }
 
-static int install_pages(struct pbft_install *in, u64 seq)
+static int install_pages(struct pbft_install *in)
 {
 	const struct pbft_tree *target = in->target;
 	struct pbft_store *st = in->st;
 	u32 i;
-	int err;
 
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
 		if (!pbft_store_has_page(st, i, &target->page[i]))
 			return -EAGAIN;
-	pbft_store_log_difference(st, target, seq);
+	pbft_store_log_difference(st, target, in->head.seq);
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
 		const enum pbft_patch_base base = pbft_patch_base(st, i, &target->page[i]);
 
@@ -176,11 +181,23 @@ static int install_pages(struct pbft_install *in, u64 seq)
 		if (base != PBFT_PATCH_NONE)
 			__set_bit(i, in->patched);
 	}
-	err = adopt_format(in) ?: clean_up(st) ?: replace_pages(in);
-	for (i = 0; i < PBFT_TREE_PAGES; i++)
-		if (test_bit(i, in->pages))
-			__set_bit(i, st->dirty);
-	return err;
+	return adopt_format(in) ?: clean_up(st) ?: replace_pages(in);
+}
+
+/* Check what was written against the target, and give the state the target's head. */
+static int complete(struct pbft_install *in)
+{
+	struct pbft_store *st = in->st;
+	int err = pbft_store_check_counts(st) ?: pbft_store_update_tree(st), rc;
+
+	if (!err && !pbft_digest_eq(&st->tree.root.digest, &in->target->root.digest))
+		return pbft_store_damaged(st, "the digest of the installed state does not match the fetched pages");
+	err = err ?: pbft_store_check_state(st) ?: pbft_install_complete(in);
+	if (err)
+		return err;
+	rc = mdb_drop(st->txn, st->stage, 0);
+	st->head = in->head;
+	return rc ? pbft_store_fail(st, "clear the staged pages", rc) : 0;
 }
 
 /* Mark the replaced pages as verified. */
@@ -193,7 +210,32 @@ static void note_installed(const struct pbft_install *in)
 			__set_bit(i, st->sound);
 	memset(st->damaged, 0, sizeof(st->damaged));
 	pbft_store_reset_staged(st);
+	pbft_patches_unlink(st);
 	st->btree_corrupt = false;
+	st->met_damage = false;
+	st->awaits_repair = false;
+	st->installs++;
+}
+
+int pbft_install_resume(struct pbft_store *st)
+{
+	struct pbft_tree *target = calloc(1, sizeof(*target));
+	struct pbft_install in = { .st = st, .target = target, .was_summed = true, .partial = true };
+	int err = !target ? pbft_store_no_memory(st, "a state") :
+			    pbft_install_load(&in, target) ?: pbft_sums_load(st);
+
+	/* The stored hashes lack some of the writes so far, so they are computed from the records. */
+	for (u32 i = 0; !err && i < PBFT_TREE_SPACE_PAGES; i++)
+		if (test_bit(i, in.patched)) {
+			pbft_sums_invalidate(st, i);
+			__set_bit(i, st->dirty);
+		}
+	err = err ?: pbft_key_log_restart(st) ?: replace_pages(&in) ?: complete(&in) ?:
+	      pbft_store_write_checkpoint(st, st->head.seq);
+	if (!err)
+		note_installed(&in);
+	free(target);
+	return err == -EAGAIN ? pbft_store_damaged(st, "a staged page is missing") : err;
 }
 
 /* Abort the transaction and return to the committed state. */
@@ -209,7 +251,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		       const struct pbft_log_head *head)
 {
 	struct pbft_tree *before = malloc(sizeof(*before));
-	struct pbft_install in = { .st = st, .target = target };
+	struct pbft_install in = { .st = st, .target = target, .head = *head };
 	struct pbft_log_head old;
 	struct pbft_digest root;
 	int err;
@@ -225,23 +267,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	old = st->head;
 	if (!err) {
 		pbft_undo_stop(st);
-		err = install_pages(&in, head->seq) ?: pbft_store_check_counts(st) ?:
-		      pbft_store_update_tree(st);
-	}
-	if (!err && !pbft_digest_eq(&st->tree.root.digest, &target->root.digest)) {
-		snprintf(st->err, sizeof(st->err),
-			 "%s: the digest of the installed state does not match the fetched pages",
-			 st->opts.dir);
-		err = -EIO;
-	}
-	if (!err)
-		err = pbft_store_check_state(st) ?: pbft_install_complete(&in);
-	if (!err) {
-		int rc = mdb_drop(st->txn, st->stage, 0);
-
-		st->head = *head;
-		err = rc ? pbft_store_fail(st, "clear the staged pages", rc) :
-			   pbft_store_checkpoint(st, &root);
+		err = install_pages(&in) ?: complete(&in) ?: pbft_store_checkpoint(st, &root);
 	}
 	if (err) {
 		abort_install(st, before);
@@ -249,14 +275,13 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		st->summed = in.was_summed;
 	} else {
 		note_installed(&in);
-		st->installs++;
 		err = pbft_store_compute_usage(st);
 	}
 	free(before);
 	malloc_trim(0);
 	/*
 	 * If the installation failed after it had overwritten part of the old state (partial.c), it
-	 * cannot be retried. Return a fatal error; the replica then restarts with an empty state.
+	 * cannot be retried. Return a fatal error; the next start finishes the installation.
 	 */
 	if (err && in.partial)
 		return err == -EAGAIN ? pbft_store_damaged(st, "a staged page is missing") : err;

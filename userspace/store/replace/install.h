@@ -9,6 +9,7 @@
 struct pbft_install {
 	struct pbft_store *st;
 	const struct pbft_tree *target;
+	struct pbft_log_head head;	/* of @target */
 	DECLARE_BITMAP(pages, PBFT_TREE_PAGES);	/* the pages to replace with staged ones */
 	DECLARE_BITMAP(patched, PBFT_TREE_PAGES);	/* the pages to patch after that */
 	/* A read-only view of the old state and of the fetched pages that wait to be installed. */
@@ -27,6 +28,10 @@ struct pbft_install {
  */
 int pbft_store_staged_in(struct pbft_store *st, MDB_txn *txn, u32 page, const u8 **data);
 
+/* Write a staged page to the open transaction, but leave a copy in memory where it is. */
+int pbft_stage_write(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
+		     const void *data);
+
 /* Replace the pages of keys that are set in in->pages with the fetched ones (merge.c). */
 int pbft_install_merge(struct pbft_install *in);
 
@@ -37,10 +42,14 @@ int pbft_install_merge(struct pbft_install *in);
 int pbft_install_changed(struct pbft_install *in, u64 records, u64 bytes);
 /* Call in the last transaction, to delete the record that marks the state as partly installed. */
 int pbft_install_complete(struct pbft_install *in);
+/* Read the record of an interrupted installation into @in, @target and the store's patches. */
+int pbft_install_load(struct pbft_install *in, struct pbft_tree *target);
 /*
- * At startup, erase the state if its installation was interrupted. Return 1 if it was erased, 0 if
- * not, or -errno.
+ * At startup, finish an interrupted installation. Return 0, or -errno. If what it needs is lost
+ * or damaged, that is -EIO with st->met_damage.
  */
+int pbft_install_resume(struct pbft_store *st);
+/* Erase the state instead, in the open transaction. */
 int pbft_store_discard_partial(struct pbft_store *st);
 int pbft_store_empty_tables(struct pbft_store *st);
 

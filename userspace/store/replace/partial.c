@@ -7,13 +7,17 @@
  * record named "installing" marks this condition. Earlier releases ignore the marker. To make them
  * refuse the database, we also delete the record of the last executed batch.
  *
- * A daemon that finds "installing" at startup erases the state and fetches it again. It keeps the
- * fetched pages that were already saved on disk, so few must be transferred twice.
+ * The first commit makes all that was fetched durable, and the marker lists it. Writing a page or a
+ * patch twice does no harm, so a daemon that finds the marker at startup repeats the installation.
+ * It erases the state only if that fails for damage, or if an earlier release has left the marker.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
+#include <unistd.h>
 #include "lib/log/log.h"
 #include "install.h"
+#include "store/changes.h"
 #include "store/sums.h"
 
 #define MARK		PBFT_INSTALLING
@@ -22,6 +26,89 @@
 /* Estimated bytes that a record takes beside its key and value, including its index entry. */
 #define RECORD_OVERHEAD	96
 #define DB_PAGE		4096
+
+/* The value of the marker. */
+struct plan {
+	__le64 seq, time;
+	u8 chain[PBFT_DIGEST_LEN];
+	struct planned_page {
+		u8 target[sizeof(struct pbft_tree_child)];
+		__le64 off, len;	/* of its patch, in the file of the changes */
+		u8 replaced, patched;
+	} __packed page[PBFT_TREE_PAGES];
+	u8 checksum[PBFT_DIGEST_LEN];
+} __packed;
+
+static struct pbft_digest plan_checksum(const struct plan *plan)
+{
+	struct pbft_digest d;
+
+	pbft_value_digest(&d, plan, offsetof(struct plan, checksum));
+	return d;
+}
+
+static int write_plan(struct pbft_install *in)
+{
+	struct pbft_store *st = in->st;
+	MDB_val v = { sizeof(struct plan), NULL };
+	const int err = pbft_store_reserve(st, st->meta, MARK, strlen(MARK), &v);
+	struct plan *plan = v.mv_data;
+
+	if (err)
+		return err;
+	plan->seq = cpu_to_le64(in->head.seq);
+	plan->time = cpu_to_le64(in->head.time);
+	memcpy(plan->chain, in->head.chain.b, PBFT_DIGEST_LEN);
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++) {
+		const struct pbft_patch *p = test_bit(i, in->patched) ? &st->patches->page[i] : NULL;
+		const struct pbft_tree_child c = pbft_tree_child_of(&in->target->page[i]);
+
+		plan->page[i] = (struct planned_page){
+			.off = cpu_to_le64(p ? p->off : 0), .len = cpu_to_le64(p ? p->len : 0),
+			.replaced = test_bit(i, in->pages), .patched = !!p,
+		};
+		memcpy(plan->page[i].target, &c, sizeof(c));
+	}
+	memcpy(plan->checksum, plan_checksum(plan).b, PBFT_DIGEST_LEN);
+	return 0;
+}
+
+int pbft_install_load(struct pbft_install *in, struct pbft_tree *target)
+{
+	struct pbft_store *st = in->st;
+	const struct plan *plan;
+	MDB_val v;
+	const int err = pbft_store_get(st, st->txn, st->meta, MARK, strlen(MARK), &v) ?:
+			pbft_patches_prepare(st);
+
+	if (err)
+		return err;
+	plan = v.mv_data;
+	if (v.mv_size != sizeof(*plan) ||
+	    memcmp(plan_checksum(plan).b, plan->checksum, PBFT_DIGEST_LEN))
+		return pbft_store_damaged(st, "the interrupted state transfer has left no list of its pages");
+	st->patches->kept = true;
+	st->patches->fd = pbft_patches_open(st, O_RDONLY | O_CREAT);
+	if (st->patches->fd < 0)
+		return pbft_store_refuse(st, -errno, "the file of the fetched changes cannot be opened");
+	in->head.seq = le64_to_cpu(plan->seq);
+	in->head.time = le64_to_cpu(plan->time);
+	memcpy(in->head.chain.b, plan->chain, PBFT_DIGEST_LEN);
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++) {
+		const struct planned_page *p = &plan->page[i];
+
+		target->page[i] = pbft_tree_node_of(p->target);
+		if (p->replaced)
+			__set_bit(i, in->pages);
+		if (!p->patched || i >= PBFT_TREE_SPACE_PAGES)
+			continue;
+		__set_bit(i, in->patched);
+		st->patches->page[i].off = le64_to_cpu(p->off);
+		st->patches->page[i].len = le64_to_cpu(p->len);
+	}
+	pbft_tree_build(target, NULL);
+	return 0;
+}
 
 /* Verify the fetched pages again, so that corruption is found while the old state still exists. */
 static int verify_staged(struct pbft_install *in)
@@ -34,7 +121,7 @@ static int verify_staged(struct pbft_install *in)
 		const struct pbft_tree_node *want = &st->stage_node[i];
 
 		if (test_bit(i, in->pages) && !st->held[i])
-			err = pbft_store_staged_in(st, in->before.txn, i, &data) ?:
+			err = pbft_store_staged(st, i, &data) ?:
 			      pbft_page_verify(i, want, data, want->size);
 	}
 	if (err == -ENOMEM)
@@ -42,17 +129,33 @@ static int verify_staged(struct pbft_install *in)
 	return err == -EBADMSG ? pbft_store_damaged(st, "a staged page has changed") : err;
 }
 
+static int keep_fetched(struct pbft_install *in)
+{
+	struct pbft_store *st = in->st;
+	int err = 0;
+
+	for (u32 i = 0; !err && i < PBFT_TREE_PAGES; i++)
+		if (test_bit(i, in->pages) && st->held[i])
+			err = pbft_stage_write(st, i, &st->stage_node[i], st->held[i]);
+	if (err || !st->patches || st->patches->fd < 0)
+		return err;
+	st->patches->kept = true;
+	return fsync(st->patches->fd) ? pbft_store_fail(st, "flush the fetched changes", errno) :
+					pbft_store_sync_dirs(st);
+}
+
 static int commit_part(struct pbft_install *in)
 {
 	struct pbft_store *st = in->st;
-	int rc;
+	const int rc = in->partial ? 0 : verify_staged(in) ?: keep_fetched(in) ?: write_plan(in) ?:
+					 pbft_store_del(st, st->meta, "head", strlen("head"));
 
-	if (!in->partial) {
-		rc = verify_staged(in) ?: pbft_store_put(st, st->meta, MARK, strlen(MARK), "", 0) ?:
-		     pbft_store_del(st, st->meta, "head", strlen("head"));
-		if (rc)
-			return rc;
-	}
+	if (rc)
+		return rc;
+	/* Snapshots would keep LMDB from reusing pages, so that the file grew with each commit. */
+	while (st->n_snapshots)
+		pbft_store_drop_snapshot(st, 0);
+	pbft_store_unpin(st, U64_MAX);
 	/*
 	 * Mark the old state as lost before committing, because a commit that fails may still have
 	 * reached the disk.
@@ -96,14 +199,12 @@ int pbft_store_empty_tables(struct pbft_store *st)
 
 int pbft_store_discard_partial(struct pbft_store *st)
 {
-	int rc = pbft_store_check_complete(st);
+	int rc;
 
-	if (rc != -ENODATA || st->opts.read_only)
-		return rc;
 	pbft_log(LOG_WARNING, "%s; starting with an empty database, and fetching the state from peers again", st->err);
 	st->err[0] = 0;
 	rc = mdb_drop(st->txn, st->undo.dbi, 0);
 	if (rc)
 		return pbft_store_fail(st, "empty a table", rc);
-	return pbft_store_empty_tables(st) ?: pbft_store_del(st, st->meta, MARK, strlen(MARK)) ?: 1;
+	return pbft_store_empty_tables(st) ?: pbft_store_del(st, st->meta, MARK, strlen(MARK));
 }

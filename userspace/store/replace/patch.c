@@ -7,23 +7,13 @@
  * when the transfer moves to a newer checkpoint. The patches are in a temporary file.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
 #include "store/cache.h"
 #include "store/changes.h"
 #include "install.h"
 #include "store/page_reader.h"
 #include "store/sums.h"
-
-static int prepare(struct pbft_store *st)
-{
-	if (st->patches)
-		return 0;
-	st->patches = calloc(1, sizeof(*st->patches));
-	if (!st->patches)
-		return pbft_store_no_memory(st, "the fetched changes");
-	st->patches->fd = -1;
-	return 0;
-}
 
 static bool is_usable(const struct pbft_store *st, u32 page)
 {
@@ -48,7 +38,7 @@ static const struct pbft_patch *patch_of(const struct pbft_store *st, u32 page)
 int pbft_patch_staged(struct pbft_store *st, u32 page, u64 seq, const struct pbft_summed *sum)
 {
 	const struct pbft_tree_node *node = &st->stage_node[page];
-	const int err = prepare(st);
+	const int err = pbft_patches_prepare(st);
 
 	if (!err)
 		st->patches->page[page] = (struct pbft_patch){
@@ -87,7 +77,9 @@ static int load(struct pbft_store *st, const struct pbft_patch *p, struct buf *o
 	if (p->len && !buf_extend(out, p->len))
 		return pbft_store_no_memory(st, "the fetched changes");
 	n = p->len ? pread(st->patches->fd, out->data, p->len, p->off) : 0;
-	return (u64)n == p->len ? 0 : file_error(st, n < 0 ? errno : EIO);
+	if (n < 0)
+		return file_error(st, errno);
+	return (u64)n == p->len ? 0 : pbft_store_damaged(st, "the fetched changes are incomplete");
 }
 
 static int save(struct pbft_store *st, struct pbft_patch *p, const struct buf *changes)
@@ -96,7 +88,7 @@ static int save(struct pbft_store *st, struct pbft_patch *p, const struct buf *c
 	ssize_t n;
 
 	if (all->fd < 0)
-		all->fd = pbft_scratch_file(st);
+		all->fd = pbft_patches_open(st, O_RDWR | O_CREAT | O_TRUNC);
 	n = all->fd < 0 ? -1 : pwrite(all->fd, changes->data ?: (u8 *)"", changes->len, all->end);
 	if ((size_t)n != changes->len)
 		return file_error(st, n < 0 ? errno : ENOSPC);
@@ -270,7 +262,7 @@ int pbft_patch_add(struct pbft_store *st, u32 page, u64 seq, const struct pbft_t
 {
 	struct update u = { .st = st, .page = page };
 	struct buf earlier = { 0 };
-	int err = prepare(st) ?: open_base(&u) ?: load(st, &u.patch, &earlier) ?:
+	int err = pbft_patches_prepare(st) ?: open_base(&u) ?: load(st, &u.patch, &earlier) ?:
 		  begin(&u.earlier, earlier.data, earlier.len) ?: merge(&u, data, len);
 
 	pbft_summed_node(&u.patch.sum, page, &u.patch.to);

@@ -6,9 +6,11 @@
  * it commits, so they stay in their temporary files, and a restart loses them.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <malloc.h>
 #include <unistd.h>
 #include "store/changes.h"
+#include "store/offline.h"
 #include "install.h"
 
 #define HELD_MAX	(32ull << 20)
@@ -25,8 +27,40 @@ static void free_staged_page(struct pbft_store *st, u32 page)
 	st->held[page] = NULL;
 }
 
+int pbft_patches_prepare(struct pbft_store *st)
+{
+	if (st->patches)
+		return 0;
+	st->patches = calloc(1, sizeof(*st->patches));
+	if (!st->patches)
+		return pbft_store_no_memory(st, "the fetched changes");
+	st->patches->fd = -1;
+	return 0;
+}
+
+static const char *patches_path(const struct pbft_store *st, char path[PATH_MAX])
+{
+	const char *dir = st->opts.dir;
+
+	mdb_env_get_path(st->env, &dir);
+	snprintf(path, PATH_MAX, "%s/" PBFT_CHANGES_FILE, dir);
+	return path;
+}
+
+int pbft_patches_open(const struct pbft_store *st, int flags)
+{
+	return open(patches_path(st, (char [PATH_MAX]){ 0 }), flags | O_CLOEXEC | O_NOFOLLOW, 0600);
+}
+
+void pbft_patches_unlink(const struct pbft_store *st)
+{
+	unlink(patches_path(st, (char [PATH_MAX]){ 0 }));
+}
+
 void pbft_patches_free(struct pbft_store *st)
 {
+	if (st->patches && !st->patches->kept)
+		pbft_patches_unlink(st);
 	if (st->patches && st->patches->fd >= 0)
 		close(st->patches->fd);
 	free(st->patches);
@@ -75,7 +109,7 @@ bool pbft_store_stage_large(struct pbft_store *st, u32 page, const struct pbft_t
 	return true;
 }
 
-int pbft_store_stage(struct pbft_store *st, u32 page,
+int pbft_stage_write(struct pbft_store *st, u32 page,
 		     const struct pbft_tree_node *node, const void *data)
 {
 	const struct pbft_tree_child c = pbft_tree_child_of(node);
@@ -92,6 +126,16 @@ int pbft_store_stage(struct pbft_store *st, u32 page,
 	memcpy(v.mv_data, &c, sizeof(c));
 	if (node->size)
 		memcpy((u8 *)v.mv_data + sizeof(c), data, node->size);
+	return 0;
+}
+
+int pbft_store_stage(struct pbft_store *st, u32 page,
+		     const struct pbft_tree_node *node, const void *data)
+{
+	const int err = pbft_stage_write(st, page, node, data);
+
+	if (err)
+		return err;
 	free_staged_page(st, page);
 	st->staged[page] = true;
 	st->stage_node[page] = *node;

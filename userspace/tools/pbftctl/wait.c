@@ -102,6 +102,8 @@ static void print_timeout(const struct wanted *w, const struct pbft_nl_status *s
 		print_status_line(f, st);
 		query_stall_reason(w->name, st, true, &why);
 		print_stall_reason(f, "; ", st, &why);
+		if (st->flags & PBFT_F_FETCHING)
+			fputs("; if it fetches one state after another, pause the writers until it votes: peers before 0.3.0 or with StateFormat 1 cannot send it only the changes", f);
 		fclose(f);
 	}
 	failed(w->cmd, "%s: timeout; it is %s", w->name, line);
