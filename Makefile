@@ -183,7 +183,8 @@ srcdir = $(DESTDIR)$(PREFIX_SRC)/pbft-$(VERSION)
 # A FILE:DIRECTORY pair for each file that `make install` copies.
 installed = $(patsubst %,$(B)/bin/%:$(PREFIX)/bin,$(installed-progs)) \
 	$(foreach s,1 3 5 7 8,$(patsubst %,%:$(PREFIX)/share/man/man$(s),$(wildcard Documentation/man/*.$(s)))) \
-	uapi/linux/pbft.h:$(PREFIX)/include/linux $(libpbft-installed) $(wireshark-installed)
+	uapi/linux/pbft.h:$(PREFIX)/include/linux $(libpbft-installed) $(wireshark-installed) \
+	$(compare-installed)
 pkgconfigdir = $(DESTDIR)$(LIBDIR)/pkgconfig
 
 .PHONY: installed
@@ -208,8 +209,9 @@ uninstall:
 		file=$${i%%:*}; rm -f $(DESTDIR)$${i#*:}/$${file##*/}; \
 	done
 	rm -f $(DESTDIR)$(LIBDIR)/libpbft.so $(pkgconfigdir)/libpbft.pc
-	[ ! -d $(DESTDIR)$(PREFIX)/include/pbft ] || \
-		rmdir --ignore-fail-on-non-empty $(DESTDIR)$(PREFIX)/include/pbft
+	for dir in $(addprefix $(DESTDIR)$(PREFIX)/,include/pbft $(compare-dir) share/kpbft); do \
+		[ ! -d $$dir ] || rmdir --ignore-fail-on-non-empty $$dir || exit; \
+	done
 
 ## modules_install: install pbft.ko for the running kernel, or for KVER
 modules_install:

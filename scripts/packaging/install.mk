@@ -10,7 +10,7 @@ SYSCTLDIR ?= $(PREFIX)/lib/sysctl.d
 BASHCOMPDIR ?= $(PREFIX)/share/bash-completion/completions
 ZSHCOMPDIR ?= $(PREFIX)/share/zsh/site-functions
 
-system-tools := $(installed-progs)
+system-tools := $(installed-progs) pbft-compare
 system-units := pbft@.service pbft-etcd.service pbft-etcd@.service pbft-redis.service
 with-places = sed 's|@BINDIR@|$(PREFIX)/bin|g; s|@CONFDIR@|$(SYSCONFDIR)/pbft|g'
 

@@ -19,3 +19,14 @@ uninstall-python:
 	dir=$(python-target) && rm -f $(patsubst %,$$dir/%,$(notdir $(python-files))) && \
 		rm -rf $$dir/__pycache__ && \
 		{ [ ! -d $$dir ] || rmdir --ignore-fail-on-non-empty $$dir; }
+
+# pbft-compare finds its modules in ../share/kpbft, both in the build tree and below PREFIX.
+compare-dir := share/kpbft/pbft_compare
+compare-installed := $(B)/bin/pbft-compare:$(PREFIX)/bin $(addsuffix :$(PREFIX)/$(compare-dir), \
+	$(wildcard $(addprefix userspace/python/pbft_compare/*.,py sh)))
+
+userspace: $(B)/bin/pbft-compare
+$(B)/bin/pbft-compare: userspace/python/pbft-compare.in kmod/shared/release.h
+	@mkdir -p $(@D) $(dir $(B)/$(compare-dir))
+	ln -sfnr userspace/python/pbft_compare $(B)/$(compare-dir)
+	sed 's/@VERSION@/$(VERSION)/' $< >$@ && chmod +x $@

@@ -1,0 +1,207 @@
+# SPDX-License-Identifier: GPL-2.0
+"""The command line."""
+import argparse
+import ipaddress
+import math
+import os
+import re
+import shlex
+import sys
+from typing import Callable, NamedTuple, NoReturn, Optional
+
+from .messages import say
+
+MACHINES_MAX = 64   # PBFT_N_MAX
+CLIENTS_MAX = 256
+SECONDS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "min": 60, "h": 3600}
+BYTES = {"K": 2.0**10, "M": 2.0**20, "G": 2.0**30}
+# The title of each workload, and its options of pbft-bench. The module caches only the second.
+WORKLOADS = {"put": ("put", "-w put"),
+             "get": ("repeated get", "-w get --key-space 1"),
+             "miss": ("get of a new key", "-w get --key-space 1000000000")}
+HELP = """\
+usage: pbft-compare [OPTION...] MACHINE[=ADDRESS]...
+
+Measure kernel and userspace replicas on four or more machines, in two temporary clusters.
+Each needs kpbft-tools, the module, and a login as root or with sudo, without a password.
+ADDRESS is where the others reach it; default: where ssh has reached it, else its name.
+
+      --via COMMAND        reach a machine by "COMMAND MACHINE sh" instead of ssh;
+                           {} in COMMAND gives the machine another place
+      --client MACHINE     run the clients there; default: on the last machine
+      --plot FILE          draw the distributions of the latencies, as SVG
+      --workloads LIST     any of put, get and miss; default put,get,miss
+      --clients LIST       numbers of concurrent clients; default 1,8,64
+      --rounds N           run each load this often on each cluster; default 5
+  -s, --seconds S          length of each run; default 2
+  -n, --ops N              run this many operations instead
+      --port PORT          use this port and the next, for UDP and TCP; default 7100
+      --dir DIR            keep the files below DIR on each machine; default:
+                           /var/lib/pbft if it exists, else /var/lib
+      --journal-size SIZE  size of each of a machine's two journals; default 256M
+      --set Key=Value      a setting for pbftctl init; may be repeated
+  -t, --timeout S          give up on a silent machine or cluster; default 60
+      --clean              only remove what a crash of a machine has left there
+  -h, --help
+  -V, --version
+
+Exit status: 0 success; 1 a check, a machine or a removal failed; 2 invalid arguments;
+4 the results cannot be written; 128 and the signal's number after an interrupt.
+"""
+
+
+class Target(NamedTuple):
+    name: str
+    address: str    # empty unless the user gives one
+
+
+class Options(argparse.Namespace):
+    machines: list[Target]
+    via: list[str]
+    client: str
+    plot: Optional[str]
+    workloads: list[str]
+    clients: list[int]
+    rounds: int
+    seconds: float
+    ops: Optional[int]
+    port: int
+    dir: Optional[str]
+    journal_size: int
+    set: list[str]
+    timeout: int
+    clean: bool
+
+    def reach(self, name: str) -> list[str]:
+        """Return the command that runs its further arguments on a machine."""
+        if any("{}" in word for word in self.via):
+            return [word.replace("{}", name) for word in self.via]
+        return [*self.via, name]
+
+
+class Parser(argparse.ArgumentParser):
+    def format_help(self) -> str:
+        return HELP
+
+    def error(self, message: str) -> NoReturn:
+        say(f"{message}; see pbft-compare --help")
+        sys.exit(2)
+
+
+def refuse(text: str, expected: str) -> NoReturn:
+    raise argparse.ArgumentTypeError(f'"{text}" is not {expected}')
+
+
+def quantity(text: str, units: dict[str, float]) -> float:
+    """Read a value of pbft-options(7). Return NaN, which is in no range, if it is none."""
+    if re.fullmatch("0x[0-9a-fA-F]{1,16}", text):
+        return float(int(text, 16))
+    found = re.fullmatch(rf"([0-9]*\.?[0-9]+(?:e-?[0-9]+)?)({'|'.join(units)})?", text)
+    return float(found[1]) * units.get(found[2], 1) if found else math.nan
+
+
+def number(low: int, high: int) -> Callable[[str], int]:
+    def parse(text: str) -> int:
+        value = quantity(text, {})
+        if not (low <= value <= high and value.is_integer()):
+            refuse(text, f"a whole number from {low} to {high}")
+        return int(value)
+
+    return parse
+
+
+def duration(text: str) -> float:
+    value = quantity(text, SECONDS)
+    return value if 0.1 <= value <= 3600 else refuse(text, "a time from 100ms to 1h")
+
+
+def size(text: str) -> int:
+    value = quantity(text, BYTES)
+    return int(value) if 2**24 <= value <= 2**40 else refuse(text, "a size from 16M to 1024G")
+
+
+def is_address(text: str) -> bool:
+    try:
+        return "%" not in str(ipaddress.ip_address(text))
+    except ValueError:
+        return bool(re.fullmatch(r"\w[\w.-]{0,252}", text, re.ASCII))
+
+
+def machine_name(text: str) -> str:
+    """A name can be no option, and means nothing to a shell that --via or ssh passes it to."""
+    if not re.fullmatch(r"\w[\w.@:/+-]*", text):
+        refuse(text, "a machine's name, which has a letter or digit, and then also . @ : / + or -")
+    return text
+
+
+def target(text: str) -> Target:
+    name, given, address = text.partition("=")
+    address = address.removeprefix("[").removesuffix("]")
+    if given and not is_address(address):
+        refuse(address, "a host name or an IP address without a port")
+    return Target(machine_name(name), address)
+
+
+def words(text: str) -> list[str]:
+    try:
+        return shlex.split(text) or refuse(text, "a command")
+    except ValueError as e:
+        refuse(text, f"a command: {str(e).lower()}")
+
+
+def workloads(text: str) -> list[str]:
+    return [name if name in WORKLOADS else refuse(name, "put, get or miss")
+            for name in dict.fromkeys(text.split(","))]
+
+
+def setting(text: str) -> str:
+    return text if re.fullmatch(r"[A-Za-z]+ *=[ -~]+", text) else refuse(text, "Key=Value")
+
+
+def directory(text: str) -> str:
+    return text if text.startswith("/") and text.isprintable() else refuse(text, "an absolute path")
+
+
+def output_file(text: str) -> str:
+    parent = os.path.dirname(text) or "."
+    if not text or os.path.isdir(text):
+        refuse(text, "the name of a file")
+    if not os.path.isdir(parent):
+        refuse(parent, "a directory")
+    if not os.access(text if os.path.exists(text) else parent, os.W_OK):
+        refuse(text, "writable")
+    return text
+
+
+def parse(version: str) -> Options:
+    parser = Parser(prog="pbft-compare")
+    add = parser.add_argument
+    add("machines", nargs="+", type=target, metavar="MACHINE")
+    add("--via", type=words, default="ssh -T -o BatchMode=yes")
+    add("--client", type=machine_name)
+    add("--plot", type=output_file)
+    add("--workloads", type=workloads, default=list(WORKLOADS))
+    add("--clients", default="1,8,64",
+        type=lambda text: sorted(set(map(number(1, CLIENTS_MAX), text.split(",")))))
+    add("--rounds", type=number(1, 1000), default=5)
+    add("-s", "--seconds", type=duration, default=2)
+    add("-n", "--ops", type=number(1, 10**9))
+    add("--port", type=number(1, 65534), default=7100)
+    add("--dir", type=directory)
+    add("--journal-size", type=size, default="256M")
+    add("--set", type=setting, action="append", default=[])
+    add("-t", "--timeout", type=lambda text: math.ceil(duration(text)), default=60)
+    add("--clean", action="store_true")
+    add("-V", "--version", action="version", version=f"pbft-compare {version}")
+    options = Options()
+    parser.parse_intermixed_args(namespace=options)
+    names = [machine.name for machine in options.machines]
+    options.client = options.client or names[-1]
+    crash = "faultmodel=crash" in (x.lower().replace(" ", "") for x in options.set)
+    if not (1 if options.clean else 3 if crash else 4) <= len(names) <= MACHINES_MAX:
+        parser.error(f"a cluster needs 4 to {MACHINES_MAX} machines, or 3 with --set "
+                     f"FaultModel=crash, and you have named {len(names)}")
+    for name in names:
+        if names.count(name) > 1:
+            parser.error(f"the machine {name} is named twice")
+    return options
