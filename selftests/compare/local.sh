@@ -1,0 +1,129 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# pbft-compare with --via: its arguments, its checks, its results, and each way in which it can end.
+# shellcheck disable=SC2086,SC2317 # $four is a list; check calls the functions
+
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/../user/lib.sh"
+# shellcheck source=selftests/compare/lib.sh
+. "$USER_TEST/selftests/compare/lib.sh"
+
+cat >via <<END
+#!/bin/sh
+unset SSH_CONNECTION
+export MACHINE=\$1 PATH='$machine_path'
+echo \$\$ >via.\$1
+case \$1 in
+refusing) printf 'go \033[2Jaway\n' >&2; exit 255 ;;
+silent) exec sleep 600 ;;
+endless) exec yes ;;
+esac
+echo 'Welcome!'
+cat | { sh; kill 0; }
+END
+chmod +x via
+four='--via ./via a=127.0.0.1 b=127.0.0.2 c=127.0.0.3 me@127.0.0.4'
+
+# ---- arguments
+refuses()
+{
+	cause=$1
+	shift
+	check "refuses $*" exits 2 "$cause" compare $four "$@"
+}
+
+check "refuses three machines" exits 2 'needs 4 to 64 machines' compare --via ./via a b c
+refuses 'named twice' a
+refuses "not a machine's name" 'e;id'
+refuses "not a machine's name" --client=-oProxyCommand
+refuses 'without a port' e=127.0.0.5:7
+refuses 'from 1 to 1000' --rounds 0
+refuses 'from 1 to 256' --clients 1,,2
+refuses 'not a time' --seconds nan
+refuses 'not a size' --journal-size 1e999
+refuses 'not put, get or miss' --workloads put,scan
+refuses 'no closing quotation' --via "'"
+refuses '"none" is not a directory' --plot none/plot.svg
+refuses 'absolute path' --dir here
+check "and has reached no machine" test ! -e via.a
+
+# ---- checks
+check "names a command that is missing" exits 1 'cannot run ./none' compare $four --via ./none
+check "gives up on a silent machine" exits 1 'silent: \(no answer for 1 s\|its shell\)' \
+	compare --via ./via --clean -t 1 silent
+check "names a directory that is missing" exits 1 'b: .*/none is not a directory' \
+	compare $four --dir "$dir/none"
+python3 -c "import socket, time
+s = socket.create_server(('127.0.0.1', $port + 3)); open('bound', 'w'); time.sleep(600)" &
+pids="$pids $!"
+within 120 test -e bound
+touch no-module.c && touch -d @1 "$disk"
+check "fails if a check does" exits 1 'no machine has been changed' \
+	compare $four refusing endless twin=127.0.0.2 --port $((port + 2)) --journal-size 1024G
+for cause in 'c: the module pbft is not installed' "a: port $((port + 3)) is in use" \
+	'twin: 127.0.0.2 is also the address of b' 'endless: .* prints without end' \
+	'refusing: .*status 255.*go .x1b.2Jaway'; do
+	check "and reports each problem: $cause" grep -q "$cause" err
+done
+if [ "$(df --output=avail -BT "$disk" | tr -cd 0-9)" -le 2 ]; then
+	check "and the lack of space" grep -q 'MiB free, and needs' err
+else
+	skip "and the lack of space" "this disk has room for the largest journals"
+fi
+check_is "and has made no file, not even for a while" "$(stat -c %Y "$disk")" 1
+rm no-module.c
+check "passes on why init refuses a setting" exits 1 'pbftctl init: --set Foo=1: unknown key' \
+	compare $four --set Foo=1
+check "and why a replica does not start" exits 1 'replica has ended.*journal is too small' \
+	compare $four --set BatchBytes=262144
+check "and leaves nothing" nothing_left
+
+# ---- results
+check "compares, with the clients on a machine of their own" exits 0 'clusters are removed' \
+	compare $four --client e --rounds 2 --clients 1,65 --workloads put,miss --plot plot.svg
+check_is "the kinds take turns, also at going first" \
+	"$(sed -n 's/.*run .* of 16: .*, \(.\).*/\1/p' err | tr -d '\n')" kukukukuukukukuk
+check_is "each load has four figures, with ranges" \
+	"$(grep -Ec '^  (put|get of a new key), (1|65) clients?( +[0-9.]+ \([0-9.-]+\)){2}' out)" 16
+check_is "each machine has its round trip and flush" "$(grep -Ec '^  [abc] +[0-9.]*[1-9]' out)" 6
+check "the shared kernel is pointed out" grep -q 'share a kernel' out
+check_is "the plot has two curves for each load" "$(grep -c 'stroke-width="2"' plot.svg)" 8
+check "nothing is left" nothing_left
+check "a plot that cannot be written has status 4" exits 4 'cannot write /dev/full' \
+	compare $four --plot /dev/full
+check "and the tables are printed all the same" grep -q '^median latency' out
+check "the clients' machine is not in the processor time" grep -q 'mean of a, b, c\.$' out
+
+# ---- other ends
+begin $four
+check "--clean succeeds beside a comparison" "$bin/pbft-compare" $four --dir "$disk" --clean
+check_is "and leaves its files alone" "$(find "$disk" -name kernel.pid | wc -l)" 4
+kill -INT "$pid"
+check "an interrupt ends it" ends 130 'clusters are removed'
+check "and leaves nothing" nothing_left
+
+begin $four
+kill -KILL "$pid"
+check "the machines clean up if pbft-compare is killed" within 120 nothing_left
+
+begin $four
+kill -KILL "-$(cat via.b)"
+check "a lost connection ends it" ends 1 'b: the \(connection is lost\|machine has ended\)'
+check "and that machine cleans up too" within 120 nothing_left
+
+begin $four
+set -- "$disk"/*
+kill -KILL "${1##*.}"
+check "a machine whose agent is killed is named" ends 1 'has not confirmed the removal'
+check "and still has its replicas" kill -0 "$(cat "$1/kernel.pid")"
+mkdir "$disk/pbft-compare.mine"
+check "--clean finds them" exits 0 'a: removed' compare --via ./via --clean a
+check "and spares other directories" rmdir "$disk/pbft-compare.mine"
+check "and leaves nothing" nothing_left
+
+# The agent alone, because a short timeout would let a whole comparison fail on a busy host.
+mkfifo requests && exec 3<>requests && printf 'make_home %s\0' "$dir" >&3
+PATH=$machine_path bash "$USER_TEST/userspace/python/pbft_compare/agent.sh" '|' 1 '' <&3 >out
+check_is "a machine cleans up if its connection falls silent" \
+	"$(cat out; find . -name 'pbft-compare.*')" '| 0  || 0  || end0  |'
+done_testing
