@@ -26,13 +26,14 @@ export DM_DISABLE_UDEV=1
 # need_disks MB: reserve memory for the disks. Skip the test if there is no device-mapper.
 need_disks()
 {
+	need dmsetup
 	modprobe -a loop dm-mod dm-flakey dm-log-writes >"$T/check" 2>&1
 	if ! dmsetup targets 2>>"$T/check" | grep -q log-writes; then
 		diag "$(cat "$T/check")"
 		skip "faulty disks" "this kernel has no device-mapper with its log-writes"
 		exit 0
 	fi
-	need losetup mkfs.ext4 disk-log
+	need losetup mkfs.ext4 strings disk-log
 	mkdir -p "$DISKS"
 	mount -t tmpfs -o size="$1M" none "$DISKS" || bail "no tmpfs for disks"
 	# ip netns exec copies all mounts, so unmounts here must propagate to those copies.

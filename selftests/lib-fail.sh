@@ -42,6 +42,21 @@ end_failsites()
 	finish
 }
 
+# Build and load failsites. Installed tests have only its source, because they may meet any kernel.
+build_failsites()
+{
+	headers=/lib/modules/$(uname -r)/build
+	[ -d "$headers" ] || skip_rest "there is no module failsites, and no headers to build it with"
+	need make
+	cp -r "$LIB_DIR/kselftest/failsites" "$T"
+	make -C "$headers" M="$T/failsites" modules >"$T/failsites.log" 2>&1 ||
+		bail "the module failsites does not build"
+	LC_ALL=C insmod "$T/failsites/failsites.ko" 2>"$T/failsites.log" && return
+	! grep -q 'Key was rejected\|not permitted' "$T/failsites.log" ||
+		skip_rest "this kernel refuses the unsigned module failsites"
+	bail "the module failsites does not load"
+}
+
 # Load the module failsites, or skip the test without kprobes. Unload pbft, because failsites must
 # be loaded before it.
 need_failsites()
@@ -51,7 +66,7 @@ need_failsites()
 		exit 0
 	fi
 	trap end_failsites EXIT
-	modprobe failsites || bail "no module failsites: make test-modules"
+	modprobe -q failsites || build_failsites
 	[ ! -d /sys/module/pbft ] || wait_until rmmod pbft || bail "pbft cannot be unloaded"
 }
 

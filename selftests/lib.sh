@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # shellcheck shell=dash
 # lib.sh: the library of the functional tests. A test sources it, creates a cluster of network
-# namespaces on one bridge, and prints TAP. Everything that it creates has the test's prefix,
+# namespaces on one bridge, and prints KTAP. Everything that it creates has the test's prefix,
 # and is removed by process id or by name when the test ends.
 #
 # Replica i listens in namespace $NS$i, clients run in ${NS}c, and the bridge is in ${NS}b. The
@@ -28,7 +28,7 @@ tap_log=$T/check
 # Each attempt of wait_until starts programs, which is slow under emulation. Benchmarks need a short
 # pause all the same.
 tap_longest_pause=10
-case $0 in */kselftest/*) tap_longest_pause=70 ;; esac
+KSFT_SKIP=4		# the exit status of a skipped kselftest
 PORT=7000
 FAMILY=4
 CLIENTS=100-109
@@ -69,6 +69,8 @@ finish()
 	if [ "$tap_failed" -ne 0 ]; then
 		status=1
 		show_logs
+	elif [ $status -eq 0 ] && [ "$tap_count" -gt 0 ] && [ "$tap_skipped" -eq "$tap_count" ]; then
+		status=$KSFT_SKIP
 	fi
 	print_plan
 	rm -rf "$T"
@@ -86,14 +88,33 @@ show_logs()
 	done
 }
 
-# Load the kernel module if necessary and possible.
+# skip_rest WHY: end the test as skipped, because this machine lacks something. Our own VMs have
+# everything, so run.sh counts that as a failure.
+skip_rest()
+{
+	skip "${0##*/}" "$1"
+	exit $KSFT_SKIP
+}
+
+# need PROGRAM...: skip the test if a program is missing. This replaces the function of tap.sh.
+need()
+{
+	local program
+
+	for program; do
+		command -v "$program" >/dev/null || skip_rest "there is no program $program"
+	done
+}
+
+# Load the kernel module. Skip the test if it is not installed, and fail if it does not load.
 need_module()
 {
 	[ -d /sys/module/pbft ] && return
 	load-pbft >"$T/check" 2>&1 || modprobe pbft >>"$T/check" 2>&1
 	[ -d /sys/module/pbft ] || {
 		sed 's/^/# /' "$T/check"
-		bail "this test needs the kernel module pbft"
+		modinfo pbft >/dev/null 2>&1 || skip_rest "there is no module pbft for $(uname -r)"
+		bail "the module pbft does not load"
 	}
 }
 
@@ -652,3 +673,10 @@ same_checkpoint()
 
 # shellcheck source-path=SCRIPTDIR source=lib-clients.sh
 . "$LIB_DIR/lib-clients.sh"
+
+case $0 in */kselftest/*)
+	tap_longest_pause=70
+	echo 'KTAP version 1'
+	[ "$(id -u)" -eq 0 ] || skip_rest "only root can run this test"
+	need ip nsenter pbftctl
+esac

@@ -5,8 +5,9 @@
 # Run it as root where the module may be loaded, best in a VM:
 #	scripts/vm/vm run --mem 512 -- /selftests/run.sh
 # A test fails on "not ok", a missing or unfulfilled plan, a skip that ALLOW_SKIP (a basic
-# regular expression on the test's lines) does not allow, a nonzero exit status, a kernel
-# warning, or a timeout (-t). The last line of a successful run is "# PASS".
+# regular expression on the test's lines) does not allow, an exit status other than 0 and, after
+# a skip, 4, a kernel warning, or a timeout (-t).
+# The last line of a successful run is "# PASS".
 
 here=$(cd "$(dirname "$0")" && pwd)
 tests=$here/kselftest
@@ -80,7 +81,7 @@ judge()
 		echo "$bad not ok"
 	elif [ "$forbidden" -ne 0 ]; then
 		echo "$forbidden skipped"
-	elif [ "$2" -ne 0 ]; then
+	elif [ "$2" -ne 0 ] && ! { [ "$2" -eq 4 ] && grep -q '^ok .*# SKIP' "$out"; }; then
 		echo "exit status $2"
 	elif [ "$plan" -eq 0 ]; then
 		echo "nothing was tested"

@@ -7,7 +7,7 @@
 #   tap_retries		how often the test has repeated an action, which the next result reports
 #   tap_longest_pause	hundredths of a second, at most 95, to which the pause of within may grow
 
-tap_count=0 tap_failed=0 tap_log='' tap_longest_pause=5 tap_retries=0
+tap_count=0 tap_failed=0 tap_skipped=0 tap_log='' tap_longest_pause=5 tap_retries=0
 
 # diag TEXT...: print the text as a comment
 diag()
@@ -86,6 +86,7 @@ relay_tap()
 # skip NAME WHY: report a skipped test
 skip()
 {
+	tap_skipped=$((tap_skipped + 1))
 	ok 0 "$1 # SKIP $2"
 }
 

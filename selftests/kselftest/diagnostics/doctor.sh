@@ -92,6 +92,7 @@ cut_off()
 	done
 }
 
+need busybox
 need_module
 need_disks 100
 modprobe dm-delay
