@@ -10,6 +10,7 @@
 #include <linux/udp.h>
 #include <net/ipv6.h>
 #include "daemon/best_effort.h"
+#include "drop_reason.h"
 #include "receive.h"
 #include "tx/gso.h"
 #include "tx/send.h"
@@ -494,7 +495,7 @@ out:
 	if (drop == PBFT_OK || drop == PBFT_DROP_LATE)
 		consume_skb(skb);
 	else
-		kfree_skb(skb);
+		kfree_skb_reason(skb, pbft_skb_drop_reason(drop));
 	pbft_charge_to(outer);
 }
 

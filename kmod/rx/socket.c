@@ -15,8 +15,8 @@ static int encap_rcv(struct sock *sk, struct sk_buff *skb)
 
 	if (likely(inst))
 		pbft_receive_skb(inst, skb);
-	else
-		kfree_skb(skb);	/* the instance is going down */
+	else	/* the instance is going down */
+		kfree_skb_reason(skb, SKB_DROP_REASON_NO_SOCKET);
 	return 0;
 }
 
