@@ -239,7 +239,7 @@ definitions:
   -
     type: struct
     name: nl-request
-    doc: The header that precedes the bytes of an operation.
+    doc: A client's operation, with its header.
     members:
       -
         name: client
@@ -255,10 +255,15 @@ definitions:
         name: t
         type: u64
         doc: The client's number of this operation within the session.
+      -
+        name: op
+        type: binary
+        len: 61440
+        doc: The operation. It is the rest of the attribute, so len is only its limit.
   -
     type: struct
     name: nl-result
-    doc: The header that precedes the bytes of a result.
+    doc: The result of an operation.
     members:
       -
         name: status
@@ -266,6 +271,185 @@ definitions:
         doc: >-
           0 if the operation was executed. Documentation/internals/wire-format.rst
           lists the other values.
+      -
+        name: data
+        type: binary
+        len: 61440
+        doc: The result. It is the rest of the attribute, so len is only its limit.
+  -
+    type: struct
+    name: nl-ring
+    doc: The memory that a daemon shares with the module.
+    members:
+      -
+        name: address
+        type: u64
+        doc: The address of a zeroed, page-aligned struct pbft_ring_memory.
+      -
+        name: size
+        type: u32
+        doc: Bytes for messages, a power of two.
+      -
+        name: bell
+        type: u32
+        doc: An eventfd that the module signals to wake the daemon.
+  -
+    type: struct
+    name: nl-seen
+    doc: What this replica knows about one replica.
+    members:
+      -
+        name: age
+        type: u64
+        doc: The ns since its REPORT arrived, or all bits set if there is none.
+      -
+        name: delay
+        type: u64
+        doc: The ns from our query to the arrival of the REPORT.
+      -
+        name: clock-ahead
+        type: s64
+        doc: The ns by which its clock is ahead of ours.
+      -
+        name: epoch
+        type: u32
+        doc: The epoch in the last of its datagrams that we dropped.
+      -
+        name: refused
+        type: u8
+        doc: Why we dropped that datagram, or 0 if an authentic one has followed.
+      -
+        name: authentic
+        type: u8
+        doc: 0 if the REPORT failed authentication.
+      -
+        name: reserved
+        type: u16
+      -
+        name: report
+        type: binary
+        len: 816
+        doc: Its last REPORT, as in Documentation/internals/wire-format.rst.
+  -
+    type: struct
+    name: nl-times
+    doc: >-
+      A histogram of durations. A sample counts in the first count-i for which it is
+      at most 2^i microseconds. The last one has no limit.
+    members:
+      -
+        name: sum
+        type: u64
+        doc: The sum of all samples, in ns.
+      -
+        name: count-0
+        type: u64
+      -
+        name: count-1
+        type: u64
+      -
+        name: count-2
+        type: u64
+      -
+        name: count-3
+        type: u64
+      -
+        name: count-4
+        type: u64
+      -
+        name: count-5
+        type: u64
+      -
+        name: count-6
+        type: u64
+      -
+        name: count-7
+        type: u64
+      -
+        name: count-8
+        type: u64
+      -
+        name: count-9
+        type: u64
+      -
+        name: count-10
+        type: u64
+      -
+        name: count-11
+        type: u64
+      -
+        name: count-12
+        type: u64
+      -
+        name: count-13
+        type: u64
+      -
+        name: count-14
+        type: u64
+      -
+        name: count-15
+        type: u64
+      -
+        name: count-16
+        type: u64
+      -
+        name: count-17
+        type: u64
+      -
+        name: count-18
+        type: u64
+      -
+        name: count-19
+        type: u64
+      -
+        name: count-20
+        type: u64
+      -
+        name: count-21
+        type: u64
+      -
+        name: count-22
+        type: u64
+      -
+        name: count-23
+        type: u64
+      -
+        name: count-24
+        type: u64
+  -
+    type: struct
+    name: nl-usage
+    doc: The application's storage, in bytes.
+    members:
+      -
+        name: state-bytes
+        type: u64
+      -
+        name: state-limit
+        type: u64
+        doc: 0 if the application has no state.
+      -
+        name: disk-free
+        type: u64
+  -
+    type: struct
+    name: sockaddr
+    doc: A struct sockaddr_in or sockaddr_in6.
+    members:
+      -
+        name: family
+        type: u16
+      -
+        name: port
+        type: u16
+        byte-order: big-endian
+      -
+        name: address
+        type: binary
+        len: 24
+        doc: >-
+          For AF_INET, only 12 bytes: the address and 8 zeros. For AF_INET6, the flow
+          information, the address and the scope id.
 
 attribute-sets:
   -
@@ -495,7 +679,7 @@ attribute-sets:
         type: binary
         struct: nl-request
         multi-attr: true
-        doc: One request of a batch, in order; the operation follows the struct.
+        doc: One request of a batch, in order.
         checks:
           min-len: 24
       -
@@ -503,7 +687,7 @@ attribute-sets:
         type: binary
         struct: nl-result
         multi-attr: true
-        doc: One result of a batch, in order; the result's bytes follow the struct.
+        doc: One result of a batch, in order.
         checks:
           min-len: 4
       -
@@ -588,16 +772,19 @@ attribute-sets:
       -
         name: seen
         type: binary
+        struct: nl-seen
         multi-attr: true
         doc: A struct pbft_nl_seen and a REPORT. There is one for each replica, by id.
       -
         name: times
         type: binary
+        struct: nl-times
         multi-attr: true
         doc: A struct pbft_nl_times. There is one for each of enum pbft_nl_phase.
       -
         name: usage
         type: binary
+        struct: nl-usage
         doc: A struct pbft_nl_usage.
         checks:
           exact-len: 24
@@ -616,6 +803,7 @@ attribute-sets:
       -
         name: ring
         type: binary
+        struct: nl-ring
         doc: >-
           A struct pbft_nl_ring, which describes the shared memory through which the
           daemon receives tasks and reads.
@@ -640,6 +828,7 @@ attribute-sets:
       -
         name: weights
         type: binary
+        sub-type: u32
         doc: >-
           64 numbers of 32 bits in the host's order, by replica id: its weight, at most
           10000000. 0, the default, stands for 1. Faults is a weight as well. All nodes
@@ -655,6 +844,7 @@ attribute-sets:
       -
         name: topics
         type: binary
+        sub-type: u16
         doc: >-
           Up to 4 cache invalidation tags, of 16 bits in host order. The module may
           answer with this result until the attribute changed names one of them. The
@@ -664,6 +854,7 @@ attribute-sets:
       -
         name: changed
         type: binary
+        sub-type: u16
         doc: >-
           Up to 1024 cache invalidation tags, of 16 bits in host order, for the
           parts of the state that the batch may have changed. Without this
@@ -829,6 +1020,7 @@ attribute-sets:
       -
         name: endpoint
         type: binary
+        struct: sockaddr
         doc: >-
           A struct sockaddr_in or sockaddr_in6, at which a replica listens. It
           cannot be set for a client; GET shows the source of the client's last

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # nl-spec.awk: generate the tables of nl-spec.h from Documentation/netlink/specs/pbft.yaml. The
 # generated code asserts at compile time that the specification and the uapi header define the same
-# constants with the same values.
+# constants with the same values, and that the integers of their structs have the same places.
 
 function constant(s) {
 	s = prefix s
@@ -48,9 +48,20 @@ function end_op() {
 	request = dump = 0
 }
 
+# The specification has no arrays, so its member count-3 is count[3] in C.
+function check_member(member, bytes) {
+	if (match(member, /-[0-9]+$/))
+		member = substr(member, 1, RSTART - 1) "[" substr(member, RSTART + 1) "]"
+	gsub(/-/, "_", member)
+	check[++checks] = "offsetof(" struct ", " member ") == " offset
+	check[++checks] = "sizeof(((" struct " *)0)->" member ") == " bytes
+	offset += bytes
+}
+
 BEGIN {
 	print "// SPDX-License-Identifier: GPL-2.0"
 	print "/* Made by nl-spec.awk from Documentation/netlink/specs/pbft.yaml. */"
+	print "#include <stddef.h>"
 	print "#include \"nl-spec.h\"\n"
 }
 
@@ -62,6 +73,14 @@ BEGIN {
 
 section == "definitions:" && $1 == "name:" { name = $2 }
 section == "definitions:" && $1 == "value:" { value[name] = $2 }
+section == "definitions:" && $1 == "members:" {
+	struct = name ~ /^nl-/ ? "struct pbft_nl_" substr(name, 4) : ""
+	offset = 0
+}
+section == "definitions:" && struct != "" && /^        type: [us][0-9]/ {
+	check_member(name, substr($2, 2) / 8)
+}
+section == "definitions:" && $1 == "len:" { offset += $2 }
 
 section == "attribute-sets:" && /^    name:/ {
 	end_set()
