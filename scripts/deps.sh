@@ -43,6 +43,8 @@ kmod='gcc make kmod linux-headers-cloud-amd64'
 # The kernel image itself is unpacked, not installed: see vm/fetch-kernel.
 vm='qemu-system-x86 busybox-static iproute2 kmod xz-utils zstd lz4 dash bash coreutils
 	e2fsprogs dmsetup mount python3 gcc libc6-dev'
+# The kernel's lib.mk installs with rsync, and its ynl needs these Python packages.
+vm="$vm rsync python3-yaml python3-jsonschema"
 kernels='linux-source gcc make patch flex bison bc libelf-dev libssl-dev xz-utils kmod'
 static="$kernels sparse coccinelle libpython3-dev clang lld llvm shellcheck perl flake8 mypy
 	python3-yaml lua-check"

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Run the functional tests in a VM with two CPUs, and print their TAP.
+# Run the functional tests in a VM with two CPUs, or eight for rps, and print their TAP.
 #
 # usage: scripts/kselftest.sh [-j] [TEST...]
 #
@@ -20,7 +20,7 @@ if [ "${1-}" = -j ]; then
 	exec scripts/check.py $(printf "$step-%s " "$@")
 fi
 limit=${KSELFTEST_TIMEOUT:-7000}
-cpus=2 mem=3000 leaks=true each=1800
+cpus=2 many_cpus=8 mem=3000 leaks=true each=1800
 # Disable features that no test needs, because they are slow under emulation. Uncleared memory
 # also hides fewer bugs.
 append='init_on_alloc=0 audit=0 lsm=capability transparent_hugepage=never'
@@ -39,7 +39,7 @@ debug)
 	# shellcheck disable=SC2016 # the guest looks
 	most='$(grep -q QEMU /proc/cpuinfo && echo 10)'
 	;;
-uml) cpus=1 skips='no KCOV\|no kprobes\|no tracepoints\|no stacks' ;;
+uml) cpus=1 many_cpus=1 skips='no KCOV\|no kprobes\|no tracepoints\|no stacks\|no RPS' ;;
 kcsan) skips="$skips\|no kprobes" ;;
 lite) skips='no KCOV' ;;
 esac
@@ -63,9 +63,18 @@ done
 [ $# -gt 0 ] || set -- $(selftests/run.sh -l)
 
 # Tracepoints and kprobes patch the kernel's text: see VM_ONE_THREAD in scripts/vm/README.
-patching='' others=''
+patching='' parallel='' others='' files=''
 for test; do
-	if grep -qs 'need_failsites\|/sys/kernel/tracing\|mod-failnth' \
+	# Without these files the test ynl fails, but the others still run.
+	if [ "$test" = ynl ] && tools=$(scripts/kernels/fetch-tools) &&
+	   python=$(scripts/vm/python-files); then
+		files="$python --dir=$tools/tools/net/ynl:/ynl
+			--dir=Documentation/netlink:/Documentation/netlink
+			--dir=$tools/Documentation/netlink:/Documentation/netlink"
+	fi
+	if [ "$test" = rps ]; then
+		parallel=$test
+	elif grep -qs 'need_failsites\|/sys/kernel/tracing\|mod-failnth' \
 		selftests/kselftest/*/"$test.sh"; then
 		patching="$patching $test"
 	else
@@ -73,15 +82,17 @@ for test; do
 	fi
 done
 
-in_vm()	# ONE_THREAD TESTS
+in_vm()	# ONE_THREAD TESTS CPUS
 {
-	[ -z "$2" ] || VM_ONE_THREAD=$1 scripts/vm/vm run --smp "$cpus" --mem "$mem" \
-		--timeout "$limit" --append "$append" --file "$page" -- \
+	# shellcheck disable=SC2086 # one word an option
+	[ -z "$2" ] || VM_ONE_THREAD=$1 scripts/vm/vm run --smp "$3" --mem "$mem" \
+		--timeout "$limit" --append "$append" --file "$page" $files -- \
 		sh -c "$settings /selftests/run.sh -t $each $2; status=\$?
 			$leaks || status=1
 			exit \$status"
 }
 
-in_vm "${VM_ONE_THREAD-}" "$others"
+in_vm "${VM_ONE_THREAD-}" "$others" $cpus
 status=$?
-in_vm yes "$patching" && exit $status
+in_vm "${VM_ONE_THREAD-}" "$parallel" $many_cpus || status=$?
+in_vm yes "$patching" $cpus && exit $status
