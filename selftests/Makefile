@@ -6,21 +6,34 @@
 #	make -C selftests run_tests HERE=1		on this machine, as root: loads pbft
 #	make -C selftests list
 #	make -C selftests long				many more iterations: hours without KVM
+#	make -C selftests install INSTALL_PATH=DIR	a tree with the kernel's run_kselftest.sh
+#	make -C selftests gen_tar FORMAT=.xz		that tree, and an archive of it
 #
 # TAP goes to standard output, and the exit status is that of the worst test. kselftest/ holds
 # the tests, the kernel options that they need (config) and their timeout (settings).
 
 TESTS ?=
+B ?= build
+build := $(abspath $(if $(filter /%,$(B)),,../)$(B))
+INSTALL_PATH ?= $(build)/kselftest/kselftest_install
 timeout := $(shell sed -n 's/^timeout=//p' kselftest/settings)
 runner := $(if $(HERE),./run.sh -t $(timeout),../scripts/kselftest.sh)
 
-.PHONY: all run_tests list long
+.PHONY: all run_tests list long install gen_tar
 
 all:
 	$(MAKE) -C .. userspace modules test-modules
 
 run_tests: all
 	$(if $(HERE),PATH="$(CURDIR)/../build/bin:$$PATH" )$(runner) $(TESTS)
+
+# The kernel's own Makefile does the work, with kselftest/ linked into its tree as the target pbft.
+install gen_tar:
+	$(MAKE) -C .. kselftest-programs
+	tools=$$(realpath "$$(B=$(build) ../scripts/kernels/fetch-tools)") && \
+	ksft=$$tools/tools/testing/selftests && ln -sfn $(CURDIR)/kselftest $$ksft/pbft && \
+	MAKEFLAGS= $(MAKE) -s -C $$ksft $@ TARGETS=pbft FORCE_TARGETS=1 O=$(build) LINUX=$$tools \
+		KSFT_INSTALL_PATH=$(abspath $(INSTALL_PATH))
 
 list:
 	@./run.sh -l

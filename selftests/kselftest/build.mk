@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0
 kst := selftests/kselftest
-kst-progs := nl-refusals nl-events check-history evil-replica nl-fuzz udp-fuzz \
-	nl-daemon nl-userns nl-failnth nl-answers mod-failnth disk-log journal-crash \
-	alloc-sites no-memlock mvcc-crowd
+include $(kst)/programs.mk
 progs += $(kst-progs)
 
 .PHONY: kselftest-programs
 ## kselftest-programs: build the programs that the kselftests run
-kselftest-programs: $(addprefix $(B)/bin/,$(kst-progs) faulty-client)
+kselftest-programs: $(addprefix $(B)/bin/,$(kst-progs) $(kst-borrowed))
 
 nl-refusals-src = $(wildcard $(kst)/netlink/nl-refusals*.c) $(B)/gen/extack-texts.c
 nl-fuzz-src = $(wildcard $(kst)/netlink/nl-fuzz*.c) $(B)/gen/nl-spec.c
