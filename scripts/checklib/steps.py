@@ -257,6 +257,8 @@ STEPS = [
          each(one("torture-more", "selftests/torture/torture.py --start 4 --seeds 3")),
          "torture-programs", "torture"),
     Step("kselftest-more", CI, "the other short kselftests", kselftests("kselftest-more")),
+    Step("ksft-installed", CI, "some kselftests from gen_tar's archive, under the kernel's runner",
+         each(Test("ksft-installed", ["selftests/installed/run.sh"], vm=True)), inputs=KSELFTESTS),
     Step("import", CI, "a cluster begins with a snapshot of etcd",
          each(one("etcd-import", f"PBFT_BIN={B}/bin selftests/etcd/import.sh")), "userspace",
          "units peers"),
@@ -363,6 +365,9 @@ STEPS = [
          "", "debian13", f"{CODE}|{UNITS}|scripts/check-debian13"),
     Step("debug-kernel", ALL, "all kselftests with KASAN and lockdep", debug_kernel,
          "all debug-build", "check kernels"),
+    Step("smp-lockdep", ALL, "load on eight processors with RPS, KASAN and lockdep",
+         each(one("smp-lockdep", "scripts/kernels/check.sh lite rps", vm=True)), "all",
+         "check kernels", CODE + "|selftests/kselftest/network/rps"),
 ]
 
 # `make quick` has the tests of these steps that costs.txt lacks, and lints the changed files.
