@@ -447,7 +447,7 @@ void pbft_best_effort_purge(struct pbft_daemon *d)
 
 	while ((skb = skb_dequeue(&d->peer_recv))) {
 		uncharge(d, skb);
-		kfree_skb(skb);
+		kfree_skb_reason(skb, SKB_DROP_REASON_NO_SOCKET);
 	}
 }
 

@@ -56,7 +56,7 @@ bool pbft_outgoing_alloc_gso(struct pbft_outgoing *out, u32 count, u32 each)
 
 void pbft_outgoing_free(struct pbft_outgoing *out)
 {
-	kfree_skb(out->skb);
+	consume_skb(out->skb);	/* it never became a datagram */
 	pbft_buf_put(out->buf);
 }
 
@@ -85,7 +85,7 @@ static enum pbft_stat outcome(int err)
 
 static enum pbft_stat discard(struct sk_buff *skb, enum pbft_stat why)
 {
-	kfree_skb(skb);
+	kfree_skb_reason(skb, SKB_DROP_REASON_IP_OUTNOROUTES);
 	return why;
 }
 

@@ -63,3 +63,7 @@ dropped drop_magic UNHANDLED_PROTO HTTP 1 96
 dropped drop_length INVALID_PROTO PBFT 1 95
 dropped drop_epoch OTHERHOST PBFT 9 96
 dropped drop_mac SOCKET_FILTER PBFT 1 96
+
+ip -n "${NS}0" route add unreachable "$(address 1)"
+check "a datagram without a route has the reason IP_OUTNOROUTES" \
+	wait_until grep -q 'reason: IP_OUTNOROUTES' "$TRACE/trace"
