@@ -12,6 +12,7 @@ from typing import Any, Optional
 from . import injector
 from .cluster import CONF, FULL_SIZES, Members, output_of
 from .common import PROGRAMS, VERSIONS, Failure
+from .damage import damage  # noqa: F401
 from .jobs import Jobs
 from .machine import Machine
 from .maintenance import EXIT_TIMEOUT, hand_over, rolling_restart, snapshot  # noqa: F401

@@ -34,15 +34,17 @@ DEFAULTS = {"mvcc", "byzantine", "read-only", "encrypt", "state-format-2", "admi
 INIT_OPTIONS = {"roles": 0.7, "upgrade": 0.4, "large-deletion": 0.4, "restore": 0.4}
 # In a last episode of this action, a replica catches up while a peer lies about the changes.
 LYING_PEER = "lying-peer"
+# In a last episode of this action, a client uses a record that is damaged on one replica.
+DAMAGE = "damage"
 # In an episode of this action, clients read megabytes over a distance, beside a lying replica if
 # the fault model has one. It is costly, so it replaces another episode.
 TRANSFER, DISTANCE = "transfer", "distance"
 FEATURES = (INIT, *SERVICES, *MODELS, *OPTIONS, *INIT_OPTIONS, *FAULTS, *ACTIONS, EVIL,
-            LYING_PEER, TRANSFER, DISTANCE)
+            LYING_PEER, DAMAGE, TRANSFER, DISTANCE)
 
 REQUIRES = {"replace-after": "administrators", "membership": "administrators", "cut-off": INIT,
             "invite": INIT, "all-clocks": INIT, LYING_PEER: "state-format-2",
-            TRANSFER: "mvcc", DISTANCE: "mvcc",
+            TRANSFER: "mvcc", DISTANCE: "mvcc", DAMAGE: INIT,
             **dict.fromkeys(INIT_OPTIONS, INIT)}
 CONFLICTS = (
     SERVICES, MODELS,
@@ -176,4 +178,6 @@ def make(seed: int) -> Plan:
         _add_transfer(random.Random(f"{seed} {TRANSFER}"), features, episodes)
     if {"state-format-2", "byzantine"} <= features and rng.random() < 0.6:
         episodes.append(Episode((), LYING_PEER, rng.getrandbits(32)))
+    if INIT in features and rng.random() < 0.5:
+        episodes.append(Episode((), DAMAGE, rng.getrandbits(32)))
     return Plan(seed, frozenset(features), weights, tuple(episodes))
