@@ -92,11 +92,16 @@ static int update_leaf(const struct write *w)
 static int compare_page(struct pbft_store *st, u32 page)
 {
 	struct pbft_tree_node node;
+	struct pbft_wcache cache;
 	int err;
 
 	if (test_bit(page, st->dirty) || test_bit(page, st->compared))
 		return 0;
+	/* The cache has the new records already, so set it aside, as the commit thread does. */
+	cache = st->cache;
+	st->cache = (struct pbft_wcache){ 0 };
 	err = pbft_page_current(st, page, &node);
+	st->cache = cache;
 	if (err && err != -EIO)
 		return err;
 	__set_bit(page, st->compared);
