@@ -171,9 +171,9 @@ static void add_grpc(struct buf *b, const struct method *m, const u8 *data, size
 	const u8 prefix[] = { 0, 0, 0, size >> 8, size };
 	struct buf p = { 0 };
 
-	buf_printf(&p, "\x83\x86\x01\x01t\x04%c/etcdserverpb.%s/%s\x0f\x10\x10%s",
-		   (int)(15 + strlen(m->service) + strlen(m->name)), m->service, m->name,
-		   "application/grpc");
+	buf_printf(&p, "\x83\x86\x01\x01t\x04%c/%s%s/%s\x0f\x10\x10%s",
+		   (int)(2 + strlen(method_package(m)) + strlen(m->service) + strlen(m->name)),
+		   method_package(m), m->service, m->name, "application/grpc");
 	add_frame(b, 1, 4, &p);
 	buf_reset(&p);
 	buf_add(&p, prefix, framed ? 0 : sizeof(prefix));
@@ -193,7 +193,7 @@ static void encode(struct buf *b, const u8 *data, size_t size)
 		count++;
 	m = &methods[data[1] % count];
 	if (mode == 1)
-		buf_printf(b, "POST /v3/%s HTTP/1.1\r\nContent-Length: %zu\r\n\r\n", m->path,
+		buf_printf(b, "POST /v3/%s HTTP/1.1\r\nContent-Length: %zu\r\n\r\n", m->path ?: "",
 			   size - 2);
 	if (mode >= 2)
 		buf_add(b, preface, sizeof(preface) - 1);

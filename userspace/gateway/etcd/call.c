@@ -323,7 +323,7 @@ static void await_input(struct call *call)
 	} else if (partial || !call->method->stream) {
 		call_finish(call, call->grpc ? GRPC_INTERNAL : GRPC_INVALID_ARGUMENT,
 			    "the request ends before its message is complete");
-	} else if (!call->watches && !call->executing) {
+	} else if (!call->watches && !call->election && !call->executing) {
 		call_finish(call, GRPC_OK, "%s", "");
 	}
 }
@@ -374,6 +374,7 @@ static bool run(struct call *call)
 	if (call->finished) {
 		drop_request(call);
 		watch_close(call);
+		election_close(call);
 		buf_free(&call->in);
 	}
 	if (call->finished && !call->executing) {

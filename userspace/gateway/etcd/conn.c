@@ -253,7 +253,7 @@ static void end_streams(struct conn *c, bool late)
 	struct call *call;
 
 	list_for_each_entry(call, &c->calls, node) {
-		if (!call_is_stream(call) || call->executing)
+		if ((!call_is_stream(call) && !call->election) || call->executing)
 			continue;
 		if (late && call->finished)
 			conn_abort_call(call);

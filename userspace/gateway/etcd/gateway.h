@@ -76,9 +76,10 @@ struct method {
 	u32 stream;
 };
 
-#define METHODS_MAX	24
+#define METHODS_MAX	32
 #define LATENCY_BUCKETS	14
 #define SAMPLES		10
+#define URLS_MAX	256
 
 /* Responses of different sizes have separate limits, so that none waits for a larger one. */
 enum size_class {
@@ -95,7 +96,8 @@ struct gateway {
 	u32 id, max_txn_ops;
 	u64 cluster_id;
 	u64 timeout, progress_interval, retention;	/* all three in ns */
-	const char *advertise;
+	char *advertise[URLS_MAX];
+	u32 n_advertised;
 	struct tls *tls;
 	int epoll;
 	u64 stopping_since;		/* 0: the gateway has not been told to stop */
@@ -222,6 +224,7 @@ struct call {
 	size_t unadmitted, unread_lists;	/* its shares of these fields of struct gateway */
 	void (*reply)(struct call *call, const struct pbft_mvcc_response *res);
 	struct watch_stream *watches;
+	struct election *election;
 
 	struct output out;
 	bool responding;		/* the protocol has sent the response's headers */
@@ -345,6 +348,8 @@ const char *http_status_text(int status);
 
 extern const struct method methods[];	/* ends with an entry without a handler */
 const struct method *method_find(const struct call *call);
+/* Return the gRPC package of the method's service, with a dot at its end. */
+const char *method_package(const struct method *m);
 /* Say what to use instead of the unimplemented method at @path, or return "". */
 const char *method_advice(const char *path);
 
@@ -359,6 +364,13 @@ void lease_revoke(struct call *call, const void *request);
 void lease_renew(struct call *call, const void *request);
 void lease_lifetime(struct call *call, const void *request);
 void lease_list(struct call *call, const void *request);
+
+void election_campaign(struct call *call, const void *request);
+void election_unlock(struct call *call, const void *request);
+void election_proclaim(struct call *call, const void *request);
+void election_resign(struct call *call, const void *request);
+void election_leader(struct call *call, const void *request);
+void election_close(struct call *call);
 
 void watch_handle(struct call *call, const void *request);
 /* Return true while the stream's decoded request has to wait for the creation of watches. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The pages /version, /livez, /health and /readyz. */
+/* The pages /version, /livez, /health and /readyz, and gRPC's health service. */
 #include "gateway.h"
 
 void health_version(struct call *call, const void *request)
@@ -33,6 +33,13 @@ static void send_health(struct call *call, bool answers)
 	const char *problem = answers ? space_problem(call) : monitor_explain(call->conn->g);
 	struct buf *out = &call->out.next;
 
+	if (call->grpc) {
+		/* The only field is SERVING or NOT_SERVING. */
+		buf_extend(out, GRPC_PREFIX);
+		buf_add(out, answers ? "\x08\x01" : "\x08\x02", 2);
+		call_end_message(call);
+		return;
+	}
 	buf_printf(out, "{\"health\":\"%s\",\"reason\":", *problem ? "false" : "true");
 	json_encode_string(out, problem);
 	buf_printf(out, "}");

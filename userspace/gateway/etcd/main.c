@@ -25,8 +25,8 @@ static const char usage[] =
 "                       repeated\n"
 "      --listen-metrics ADDRESS\n"
 "                       also serve /health and /metrics on [ADDRESS:]PORT, without TLS\n"
-"      --advertise-client-url URL\n"
-"                       URL to report in the member list; default: the address that the\n"
+"      --advertise-client-url URL[,URL...]\n"
+"                       URLs to report in the member list; default: the address that the\n"
 "                       client connected to\n"
 "      --auto-compaction-retention TIME\n"
 "                       discard history older than TIME, in hours if it has no unit;\n"
@@ -44,10 +44,18 @@ static struct gateway gateway = {
 static const char *tls_cert, *tls_key, *tls_client_ca;
 static struct values tls_client_names;
 
-static const char *parse_url(void *url, const char *text)
+static const char *parse_urls(void *arg, const char *text)
 {
-	*(const char **)url = text;
-	return strstr(text, "://") ? NULL : "a URL such as https://host.example:2379";
+	struct gateway *g = arg;
+	char *rest = strdup(text);
+
+	free(g->advertise[0]);
+	for (g->n_advertised = 0; rest && g->n_advertised < URLS_MAX;) {
+		g->advertise[g->n_advertised] = strsep(&rest, ",");
+		if (!strstr(g->advertise[g->n_advertised++], "://"))
+			return "a URL such as https://host.example:2379";
+	}
+	return rest || !g->n_advertised ? "a list of at most 256 URLs" : NULL;
 }
 
 static bool open_tls(struct gateway *g)
@@ -169,7 +177,7 @@ int main(int argc, char **argv)
 		{ "tls-client-ca", .value = &tls_client_ca, .claims = 11 },
 		{ "tls-client-name", .values = &tls_client_names },
 		{ "listen-metrics", .value = &rt.metrics },
-		{ "advertise-client-url", .parse = parse_url, .to = &g->advertise },
+		{ "advertise-client-url", .parse = parse_urls, .to = g },
 		{ "auto-compaction-retention", .number = &g->retention,
 		  .range = TIME_IN(HOUR, 0, TIME_LIMIT) },
 		{ "max-txn-ops", .number32 = &g->max_txn_ops, .range = NUMBER(1, U32_MAX) },

@@ -30,6 +30,16 @@ const struct method methods[METHODS_MAX] = {
 	{ "Auth", "AuthStatus", "auth/status", NULL, &pb__empty__descriptor, status_nothing, 0 },
 	{ "Auth", "Authenticate", "auth/authenticate", NULL, &pb__empty__descriptor,
 	  status_authenticate, 0 },
+	{ "Lock", "Lock", "lock/lock", NULL, &pb__campaign__descriptor, election_campaign, 0 },
+	{ "Lock", "Unlock", "lock/unlock", NULL, &pb__unlock__descriptor, election_unlock, 0 },
+	{ "Election", "Campaign", "election/campaign", NULL, &pb__campaign__descriptor,
+	  election_campaign, 0 },
+	{ "Election", "Proclaim", "election/proclaim", NULL, &pb__proclaim__descriptor,
+	  election_proclaim, 0 },
+	{ "Election", "Resign", "election/resign", NULL, &pb__proclaim__descriptor, election_resign, 0 },
+	{ "Election", "Leader", "election/leader", NULL, &pb__campaign__descriptor, election_leader, 0 },
+	{ "Election", "Observe", "election/observe", NULL, &pb__campaign__descriptor, election_leader, 1 },
+	{ "Health", "Check", NULL, NULL, &pb__empty__descriptor, health_check, 0 },
 	{ .path = "/version", .handle = health_version },
 	{ .path = "/health", .handle = health_check },
 	{ .path = "/readyz", .handle = health_check },
@@ -48,15 +58,23 @@ static bool equal(const char *a, const char *b)
 	return a && b && !strcmp(a, b);
 }
 
+const char *method_package(const struct method *m)
+{
+	return equal(m->service, "Lock") ? "v3lockpb." :
+	       equal(m->service, "Election") ? "v3electionpb." :
+	       equal(m->service, "Health") ? "grpc.health.v1." : "etcdserverpb.";
+}
+
 const struct method *method_find(const struct call *call)
 {
-	const char *path = call->path, *rpc = after(path, "/etcdserverpb.");
+	const char *path = call->path, *rpc = after(path, "/");
 	const char *json = after(path, "/v3/") ?: after(path, "/v3beta/") ?:
 		after(path, "/v3alpha/");
 
 	for (const struct method *m = methods; m->handle; m++) {
 		if (!m->service ? !call->grpc && equal(path, m->path) :
-		    call->grpc ? equal(after(after(rpc, m->service), "/"), m->name) :
+		    call->grpc ?
+		    equal(after(after(after(rpc, method_package(m)), m->service), "/"), m->name) :
 		    equal(json, m->path) || equal(json, m->old_path))
 			return m;
 	}
@@ -75,14 +93,11 @@ const char *method_advice(const char *path)
 		{ "member", ": change the replicas with \"pbftctl invite\" or \"pbftctl change\"" },
 		{ "downgrade", ": the cluster version never falls; \"pbftctl members\" shows it" },
 		{ "auth", ": a gateway has the role of its key; manage keys and roles with \"pbftctl change\"" },
-		{ "lock", ": use the recipe of your client library, or \"etcdctl lock\"" },
-		{ "election", ": use the recipe of your client library, or \"etcdctl elect\"" },
 	};
 	const char *advice = "";
 
 	if (after(path, "/v2/"))
 		return ": configure the client for etcd's API v3";
-	/* The last match counts, because Election has a method Leader. */
 	for (size_t i = 0; i < ARRAY_SIZE(table); i++)
 		if (strcasestr(path, table[i].part))
 			advice = table[i].advice;

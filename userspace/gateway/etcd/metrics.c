@@ -152,8 +152,8 @@ static void add_etcd(struct buf *out, const struct gateway *g)
 	for (const struct method *m = methods; m->service; m++)
 		for (u32 code = 0; code < GRPC_CODES; code++)
 			if (!code || g->handled[m - methods][code])
-				buf_printf(out, "grpc_server_handled_total{grpc_code=\"%s\",grpc_method=\"%s\",grpc_service=\"etcdserverpb.%s\",grpc_type=\"%s\"} %llu\n",
-					   code_names[code], m->name, m->service,
+				buf_printf(out, "grpc_server_handled_total{grpc_code=\"%s\",grpc_method=\"%s\",grpc_service=\"%s%s\",grpc_type=\"%s\"} %llu\n",
+					   code_names[code], m->name, method_package(m), m->service,
 					   m->stream ? "bidi_stream" : "unary",
 					   (unsigned long long)g->handled[m - methods][code]);
 }

@@ -294,9 +294,12 @@ static void answer(const struct submitted *s, int err, const struct pbft_mvcc_re
 
 	/*
 	 * If the lease to renew has expired, send an ordinary reply with a TTL of 0. An error would
-	 * end the gRPC stream, on which the client renews its other leases too.
+	 * end the gRPC stream, on which the client renews its other leases too. For a probe, a
+	 * refusal proves just as well that its renewal was ordered.
 	 */
-	if (err == PBFT_MVCC_LEASE_NOT_FOUND && s->type == PBFT_MVCC_RENEW)
+	if (s->type == PBFT_MVCC_RENEW && !call->finished &&
+	    (err == PBFT_MVCC_LEASE_NOT_FOUND ||
+	     (err == PBFT_MVCC_DENIED && call->method->handle == health_check)))
 		call->reply(call, &expired);
 	else if (err && call->method->service && !call->needs_no_quorum)
 		call_fail(call, err);

@@ -62,14 +62,14 @@ void status_members(struct call *call, const void *request)
 	Pb__Member member = PB__MEMBER__INIT, *members = &member;
 	Pb__MembersReply m = PB__MEMBERS_REPLY__INIT;
 	const struct gateway *g = call->conn->g;
-	char url[128], name[32], *urls = (char *)g->advertise ?: url;
+	char url[128], name[32], *own = url;
 
 	local_url(call->conn, url, sizeof(url));
 	snprintf(name, sizeof(name), "pbft-etcd-%u", g->id);
 	member.id = g->id;
 	member.name = name;
-	member.clienturls = &urls;
-	member.n_clienturls = 1;
+	member.clienturls = g->n_advertised ? (char **)g->advertise : &own;
+	member.n_clienturls = g->n_advertised ?: 1;
 	m.members = &members;
 	m.n_members = 1;
 	call_send(call, &m, 0);
