@@ -409,7 +409,8 @@ static int set_batch_time(struct pbft_store *st, struct pbft_log_head *head, u32
 	if (st->apply->version < PBFT_SINCE_PROPOSED_TIME)
 		return 0;
 	head->time = count ? head->time : 0;
-	if (!proposed || head->time <= proposed + PBFT_TIME_LEAD_MAX)
+	if (st->apply->version >= PBFT_SINCE_STEADY_TIME ? head->time <= proposed :
+	    !proposed || head->time <= proposed + PBFT_TIME_LEAD_MAX)
 		return 0;
 	err = pbft_wall_clock_get(st, head->time, &w);
 	if (w.floor)

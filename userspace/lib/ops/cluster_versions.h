@@ -31,6 +31,7 @@ enum {
 
 	PBFT_SINCE_BULK = 5,		/* sparse results; many values, leases or watches at once */
 	PBFT_SINCE_SPLIT_UNDO = 5,	/* in its database format, an undo record may span chunks */
+	PBFT_SINCE_STEADY_TIME = 5,	/* the voters' floor applies to every earlier proposed time */
 };
 
 /* The highest version that this release knows. The tests read it from this line. */
