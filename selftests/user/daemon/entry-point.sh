@@ -18,6 +18,7 @@ enter()
 # answers I PATH STATUS
 answers() { [ "$(curl -s --noproxy '*' -m 60 -o out -w '%{http_code}' "127.0.1.$(($1 + 1)):$port/$2")" = "$3" ]; }
 are_ready() { for m; do within 120 answers "$m" readyz 200 || return; done; }
+is_not_counted() { answers "$1" readyz 503 && grep -q 'No quorum gets' out; }
 reads_secret()
 {
 	unshare -m sh -ec "mount -t tmpfs none secret; install -m 644 app/client.key secret
@@ -47,6 +48,12 @@ for n in 1 2 3; do enter $n; done
 check "it is with the others" are_ready 0 1 2 3
 stop 1 && enter 1 && votes 1
 check "a probe waits for the first batch of an idle cluster" answers 1 readyz 200
+stop 1
+CLOCK_AHEAD=-300 LD_PRELOAD="${LD_PRELOAD-} $wrong_clock" enter 1
+check "a replica with a wrong clock is not ready" within 120 is_not_counted 1
+check "wait agrees, and names the clock" within 120 exits 3 clock \
+	pbftctl wait "$(db 1)" --active --voting --synced --timeout 2
+stop 1 && enter 1 && votes 1
 stop 2 3
 check "a replica without a quorum is not ready" within 120 answers 0 readyz 503
 check "but live" answers 0 livez 200

@@ -247,6 +247,18 @@ static enum pbft_diagnosis_kind diagnose_stall(const struct pbft_health_query *s
 	return clock_wrong(s, s->self, known, text) ? PBFT_DIAG_CLOCK : PBFT_DIAG_NONE;
 }
 
+/* A peer that answers our queries gets our messages. One that is too old to answer is believed. */
+static bool reaches_quorum(const struct pbft_health_query *s)
+{
+	u64 set = BIT_ULL(s->self) | OURS(s, older);
+	struct pbft_voters v;
+
+	voters_of(s, &v);
+	for_each_replica(i, reporting(s) & ~OURS(s, unanswered))
+		set |= (~REPORTED(s, i, small_only) >> s->self & 1) << i;
+	return pbft_is_quorum(&v, set);
+}
+
 void pbft_diagnosis(const struct pbft_health_query *s, const struct pbft_start *start,
 		    struct pbft_diagnosis *why)
 {
@@ -256,6 +268,7 @@ void pbft_diagnosis(const struct pbft_health_query *s, const struct pbft_start *
 	why->kind = diagnose_stall(s, start, why->text, sizeof(why->text));
 	if (!why->kind)
 		why->text[0] = 0;
+	why->counts = !why->kind && reaches_quorum(s);
 	for (u32 i = 0; i < s->n && !why->differs[0]; i++)
 		pbft_diagnose_mismatch(s, i, why->differs);
 }

@@ -27,6 +27,8 @@ enum pbft_diagnosis_kind {
 /* Why the local replica makes no progress, for operators. Either string may be empty. */
 struct pbft_diagnosis {
 	enum pbft_diagnosis_kind kind;
+	/* Nothing keeps the replica from voting, and a quorum reports that it gets its messages. */
+	bool counts;
 	char text[2 * PBFT_DIAG_LEN];
 	char differs[PBFT_DIAG_LEN];	/* describes the first peer with incompatible settings */
 };

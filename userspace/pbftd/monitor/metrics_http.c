@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "lib/config/cluster.h"
+#include "lib/health/diagnose.h"
 #include "metrics.h"
 #include "lib/util/stream_server.h"
 #include "pbftd/config/options.h"
@@ -58,7 +59,10 @@ static const char *why_unready(struct pbft_backend *b, bool *undecided)
 	struct pbft_health_query s;
 	struct pbft_nl_instance *in = b && b->ops->query_health(b, &s, true) ? b->ops->instance(b) : NULL;
 	const char *why = NULL;
+	struct pbft_diagnosis d;
 
+	if (in)
+		pbft_diagnosis(&s, &(struct pbft_start){ 0 }, &d);
 	if (!in || in->st.state != PBFT_STATE_UP)
 		why = "No replica runs here: the daemon starts, stands by, or waits for the others to join.\n";
 	else if (!pbft_nl_is_synced(&in->st))
@@ -69,6 +73,8 @@ static const char *why_unready(struct pbft_backend *b, bool *undecided)
 		why = "A view change is pending.\n";
 	else if (!pbft_health_progressing(&s, s.self))
 		why = "The replica has not committed a batch recently.\n";
+	else if (!d.counts)
+		why = "No quorum gets this replica's votes: pbftctl doctor names the cause.\n";
 	else
 		*undecided = REPORTED(&s, s.self, since_commit) >= REPORTED(&s, s.self, since);
 	pbft_nl_instance_free(in);

@@ -112,9 +112,10 @@ static void print_timeout(const struct wanted *w, const struct pbft_nl_status *s
 /*
  * Does this replica have the same configuration as its peers? The replica's status reports
  * differences in only some settings, so use a health query, which also compares the other settings
- * and the members.
+ * and the members. The three conditions of a rolling restart also need the votes to count, as
+ * /readyz does.
  */
-static bool configs_match(struct wanted *w, const struct pbft_nl_instance *in)
+static bool peers_agree(struct wanted *w, const struct pbft_nl_instance *in)
 {
 	const bool ask = now_ns() >= w->ask_at;
 	struct pbft_diagnosis why;
@@ -122,7 +123,7 @@ static bool configs_match(struct wanted *w, const struct pbft_nl_instance *in)
 	if (ask)
 		w->ask_at = now_ns() + pbft_health_interval(in->cluster.n_replicas);
 	query_stall_reason(w->name, &in->st, ask, &why);
-	return !why.differs[0];
+	return !why.differs[0] && (why.counts || !w->active || !w->voting);
 }
 
 /* Let no query outlast the deadline by more than a second. */
@@ -152,7 +153,7 @@ static int poll_status(struct wanted *w, struct pbft_nl *nl)
 	limit_queries(w);
 	if (pbft_nl_get(nl, w->name, &in) || !in)
 		return may_return(w) ? RECONNECT : query_failed(w->cmd, nl, w->name);
-	rc = condition_met(w, &in->st) && (!w->synced || configs_match(w, in)) ? EXIT_OK : -1;
+	rc = condition_met(w, &in->st) && (!w->synced || peers_agree(w, in)) ? EXIT_OK : -1;
 	if (rc < 0 && w->progress)
 		draw(w, &in->st);
 	else
@@ -336,7 +337,7 @@ const struct command cmd_wait = {
 	"  --voting           the replica may vote: it has not lost its votes, or has recovered\n"
 	"  --synced           no state transfer is in progress, the replica has executed up to\n"
 	"                     the stable checkpoint, and no peer is known to have different\n"
-	"                     settings\n"
+	"                     settings; with --active and --voting, a quorum also gets its votes\n"
 	"  --recovered        no recovery is in progress\n"
 	"  --view V           the replica is active in view V or later\n"
 	"  --seq N            batch N has been executed\n"
