@@ -147,6 +147,7 @@ spec:
             - --key=/etc/pbft/client/client.key
             - --saved-cluster=/var/lib/pbft/cluster.conf
             - --listen=0.0.0.0:2379
+            - --advertise-client-url=https://pbft-etcd.kpbft.svc:2379
             - --listen-metrics=0.0.0.0:9100
             - --tls-cert=/etc/pbft/tls/tls.crt
             - --tls-key=/etc/pbft/tls/tls.key

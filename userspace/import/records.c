@@ -12,7 +12,7 @@
  * The store's revision is etcd's plus this gap, and the history is compacted up to it. That ends every
  * old watch, even one that has seen changes which etcd made after the snapshot.
  */
-#define GAP	(1ull << 32)
+#define GAP	PBFT_IMPORT_GAP
 
 struct record {
 	u32 klen, vlen;

@@ -125,7 +125,7 @@ static void suspect_key(const struct pbft_client *c, u64 by_tcp, FILE *f)
 	if (pbft_client_silent(c) != pbft_all_voters(&c->voters) || t->other_encrypt)
 		return;
 	if (by_tcp || (t->follow && t->follow->ask.reached))
-		fputs("; the daemons answer by TCP, so they run: this client's key was revoked or replaced, its cluster file is from before a restore, a firewall drops UDP, or the cluster waits for a machine to join; pbftctl doctor on a replica's machine tells which",
+		fputs("; the daemons answer by TCP, so they run: this client's key was revoked or replaced, its cluster file is from before a restore or of a later epoch than the replicas, a firewall drops UDP, or the cluster waits for a machine to join; pbftctl doctor on a replica's machine tells which",
 		      f);
 	else
 		fputs("; replicas that run also ignore a client whose key they do not list", f);

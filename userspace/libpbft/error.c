@@ -28,7 +28,7 @@ const char *pbft_client_strerror(int err)
 	case -ESTALE:
 		return "the cluster knows a newer session of this client: another program runs as the same client";
 	case -ENODATA:
-		return "the operation has executed, but the replicas have dropped its result, because the clients of this key had too many large results";
+		return "the operation has executed, but the replicas have dropped its result, because the clients of this key had too many large results; or the path loses datagrams of that size, and needs a lower Mtu";
 	case -EUSERS:
 		return "128 clients use this key already, which is the limit";
 	case -ECANCELED:

@@ -30,6 +30,17 @@ struct pbft_origin {
 #define PBFT_ORIGIN_EARLY	(1ull << 63)
 /* The highest revision that may come from outside. It leaves room for the jumps of restores. */
 #define PBFT_ORIGIN_REVISION_MAX	(1ull << 62)
+/* What an import adds to etcd's revision, and a restore to the revision of its time. */
+#define PBFT_IMPORT_GAP		(1ull << 32)
+#define PBFT_RESTORE_LEAD	(1ull << 40)
+
+/* Convert ns since 1970 to units of 10 us since 2025. */
+static inline u64 pbft_short_revision(u64 time)
+{
+	const u64 year_2025 = 1735689600000000000ull;
+
+	return time > year_2025 ? (time - year_2025) / 10000 : 0;
+}
 
 /* Read or write the record of the last restore. Return 0, or -errno with a message in st->err. */
 int pbft_store_origin(struct pbft_store *st, struct pbft_origin *origin);

@@ -80,7 +80,8 @@ static int bind_to(const union address *a, socklen_t len, char *err, size_t errl
 	if (fd >= 0 && (a->any.sa_family == AF_UNIX || set_tcp_options(fd)) &&
 	    !bind(fd, &a->any, len) && !listen(fd, SOMAXCONN))
 		return fd;
-	snprintf(err, errlen, "%s: %s", where, strerror(errno));
+	snprintf(err, errlen, "%s: %s%s", where, strerror(errno),
+		 errno == EADDRINUSE ? "; stop the server that this gateway replaces, or use --listen" : "");
 	if (fd >= 0)
 		close(fd);
 	return -1;

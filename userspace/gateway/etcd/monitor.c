@@ -33,7 +33,7 @@ const char *monitor_explain(struct gateway *g)
 			 g->id);
 	else if (pbft_client_ignored(g->client))
 		snprintf(text, sizeof(text),
-			 "the replicas run, but ignore the key of client %u: it is revoked or replaced, unless a firewall drops UDP or the cluster still waits for a machine to join",
+			 "the replicas run, but ignore the key of client %u: it is revoked or replaced, unless a firewall drops UDP or the cluster still waits for a machine to join; if the machines went back to a copy from an earlier epoch, replace this gateway's cluster files by db/members/cluster.conf of a replica",
 			 g->id);
 	else
 		snprintf(text, sizeof(text), "no quorum of replicas answers: %s",

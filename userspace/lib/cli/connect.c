@@ -67,7 +67,7 @@ static bool check_key(struct login *l, const struct pbft_cluster *cluster, const
 		snprintf(l->error, sizeof(l->error), "%s: cannot derive the public key from this private key: %s",
 			 l->key_file, strerror(-rc));
 	else if (pbft_cluster_client_id(cluster, public_key, &l->id))
-		snprintf(l->error, sizeof(l->error), "%s: the key belongs to no client in %s",
+		snprintf(l->error, sizeof(l->error), "%s: the key belongs to no client in %s; this needs a client.key, not the key of an administrator or replica",
 			 l->key_file, name);
 	return l->id;
 }

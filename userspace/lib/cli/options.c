@@ -26,6 +26,20 @@ void refuse(struct command_line *cl, const char *fmt, ...)
 	va_end(ap);
 }
 
+/* Options that people know from etcd, or from another of our programs. */
+static const char *const habits[][2] = {
+	{ "--listen-client-urls", "pbft-etcd has --listen ADDRESS:PORT" },
+	{ "--advertise-client-urls", "pbft-etcd has --advertise-client-url" },
+	{ "--quota-backend-bytes", "the replicas have pbftd --map-size" },
+	{ "--cert-file", "pbft-etcd has --tls-cert" },
+	{ "--key-file", "pbft-etcd has --tls-key" },
+	{ "--trusted-ca-file", "pbft-etcd has --tls-client-ca" },
+	{ "--data-dir", "only replicas store data: see pbftctl join --dir" },
+	{ "--initial-cluster", "pbftctl init names the machines" },
+	{ "--endpoints", "the cluster file of -c names the replicas" },
+	{ "--metrics", "it belongs to pbftd, whose options follow -- in pbftctl join --run" },
+};
+
 /* Explain why getopt_long() has returned '?' at the word @arg. */
 static void refuse_unknown(struct command_line *cl, const char *arg, const struct option *longs)
 {
@@ -36,6 +50,9 @@ static void refuse_unknown(struct command_line *cl, const char *arg, const struc
 	for (; !optopt && longs->name; longs++)
 		if (!strncmp(longs->name, arg + 2, strcspn(arg + 2, "=")))
 			refuse(cl, "the abbreviation %.256s is ambiguous", arg);
+	for (size_t i = 0; i < sizeof(habits) / sizeof(*habits); i++)
+		if (!strncmp(arg, habits[i][0], strlen(habits[i][0])))
+			refuse(cl, "unknown option %.256s; %s", arg, habits[i][1]);
 	refuse(cl, "unknown option %.256s", arg);
 }
 

@@ -7,7 +7,6 @@
 
 #define META_NUMBERS	(sizeof(struct mvcc_meta) / sizeof(u64))
 #define NUMBERS_MAX	(1 + PBFT_N_MAX)
-#define YEAR_2025	1735689600000000000ull	/* in ns since 1970 */
 
 _Static_assert(1 + 8 + PBFT_MVCC_KEY_MAX <= PBFT_STATE_KEY_MAX, "a lease and a key form a key");
 
@@ -168,10 +167,10 @@ int mvcc_init(struct mvcc *m, struct pbft_op *op)
  */
 static u64 revision_after_restore(const struct mvcc *m, u64 last)
 {
-	const u64 brief = (max_t(u64, m->op->time, YEAR_2025) - YEAR_2025) / 10000;
+	const u64 brief = pbft_short_revision(m->op->time);
 	const u64 micros = m->op->time / 1000;
 	/* The earlier rule got ahead of the time by 2^32 with each restore. */
-	const u64 lead = 1ull << 40;
+	const u64 lead = PBFT_RESTORE_LEAD;
 
 	if (!mvcc_has(m, RESTORE_JUMP))
 		return max(last + (1ull << 32), mvcc_has(m, SHORT_REVISIONS) ? brief : micros);

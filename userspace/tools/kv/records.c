@@ -83,7 +83,8 @@ static enum next parse_line(struct records *r, struct record *out)
 		return records_found(r, out, line, tab - line, tab + 1, line + len - tab - 1);
 	report_error("%s: line %llu has no tab between key and value%s", r->in.path,
 		     (unsigned long long)r->pass.line,
-		     memchr(line, 0, min(len, sizeof(line))) ? "; for a dump made with -0 use -0" : "");
+		     memchr(line, 0, min(len, sizeof(line))) ?
+		     "; for a dump made with -0 use -0, and for a snapshot pbftctl init --from" : "");
 	return NEXT_FAILED;
 }
 

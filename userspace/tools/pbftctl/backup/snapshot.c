@@ -21,6 +21,7 @@ int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_
 {
 	const bool input = !strcmp(path, "-");
 	u8 start[32] = { 0 };
+	const char *wrong;
 
 	*f = (struct pbft_snap_file){
 		.fd = input ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC),
@@ -30,7 +31,15 @@ int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_
 		return failed(cmd, "%s: %s", f->name, strerror(errno));
 	if (pread(f->fd, start, sizeof(start), 0) > 0 && pbft_snap_is_etcd(start, sizeof(start)))
 		f->import = pbft_etcd_import;
-	return 0;
+	if (read(f->fd, start, 0) && errno == EISDIR)
+		wrong = "Is a directory; in the data directory of a stopped etcd, take member/snap/db";
+	else if (!memcmp(start, "\x1f\x8b", 2) || !memcmp(start, "PK\3\4", 4))
+		wrong = "this is not a snapshot file, but compressed: unpack it with gunzip or unzip";
+	else
+		return 0;
+	close(f->fd);
+	f->fd = -1;
+	return failed(cmd, "%s: %s", f->name, wrong);
 }
 
 void describe_import(FILE *f, const struct pbft_snap_info *info)

@@ -16,6 +16,8 @@
 #define FIRST_LINE	MARK "1. It has a private key: see pbftctl join."
 /* The bundles of an earlier release have this comment, outside the checksum. */
 #define RETAIN_LINE	"# Replicas join with --retain " DEFAULT_RETAIN "."
+/* This is a comment too, so that earlier releases accept the bundle. */
+#define MADE_LINE	"# Made at "
 #define BUNDLE_MAX	(4u << 20)
 
 static const char *const roles[] = {
@@ -56,7 +58,7 @@ static void checksum(char hex[17], const struct bundle *b, const struct pbft_clu
 
 int bundle_write(const struct command *cmd, const struct bundle *b, const char *path)
 {
-	char key[PBFT_KEY_TEXT_LEN + 1], sum[17], start[80] = "", err[512], *text;
+	char key[PBFT_KEY_TEXT_LEN + 1], sum[17], start[120] = "", err[512], *text;
 	struct pbft_cluster c;
 	int len, rc;
 
@@ -69,6 +71,8 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 		sprintf(start, "Time = %" PRIu64 "\n", b->time);
 	if (b->revision)
 		sprintf(start + strlen(start), "AfterRevision = %" PRIu64 "\n", b->revision);
+	if (b->made)
+		sprintf(start + strlen(start), MADE_LINE "%" PRIu64 "\n", b->made);
 	len = asprintf(&text, FIRST_LINE "\nRole = %s\nKey = %s\nService = %s\nSnapshot = %s\n"
 		       "Checksum = %s\n%s\n%s", roles[b->role], key, b->service,
 		       b->snapshot[0] ? b->snapshot : "none", sum, start, b->cluster_text);
@@ -127,6 +131,8 @@ static bool parse_head(struct bundle *b, char sum[17])
 	if (sscanf(b->text + end, "Time = %19" SCNu64 " %n", &b->time, &len) == 1)
 		end += len;
 	if (sscanf(b->text + end, "AfterRevision = %19" SCNu64 " %n", &b->revision, &len) == 1)
+		end += len;
+	if (sscanf(b->text + end, MADE_LINE "%19" SCNu64 " %n", &b->made, &len) == 1)
 		end += len;
 	b->retain = !strncmp(b->text + end, RETAIN_LINE, strlen(RETAIN_LINE));
 	if (b->retain)
@@ -226,6 +232,8 @@ int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], co
 	const char *colon = strrchr(machine, ':');
 	const bool has_port = colon && !strchr(colon, ']');
 
+	if (strchr(machine, ','))
+		return usage_error(cmd, "%s: separate machines by blanks, not by commas", machine);
 	if (strlen(machine) + sizeof(":" DEFAULT_PORT) > ENDPOINT_MAX || !*machine ||
 	    machine[strcspn(machine, " \t\r\n#;/")])
 		return usage_error(cmd, "%s is not HOST or HOST:PORT", machine);

@@ -26,6 +26,7 @@ struct bundle {
 	char service[SERVICE_MAX];		/* the argument of pbftd --service */
 	char snapshot[2 * PBFT_DIGEST_LEN + 1];	/* id of the snapshot to restore, or empty */
 	u64 time, revision;			/* see struct pbft_restore_opts; 0: none */
+	u64 made;				/* by init, in seconds since 1970; 0: unknown */
 	const char *cluster_text;
 	/* The remaining fields are set only by bundle_read(). */
 	bool retain;				/* the replica runs with --retain DEFAULT_RETAIN */

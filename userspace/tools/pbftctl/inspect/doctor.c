@@ -243,7 +243,10 @@ static void print_last_error(const struct command *cmd, const char *name)
 		failed(cmd, "the replica's daemon does not run, and the disk of %s is full: free some space there, and start it",
 		       database_path(name));
 	if (pbft_file_read(path, 4096, &data, &len)) {
-		if (!full && !access(database_path(name), F_OK))
+		if (access(database_path(name), W_OK) && errno == EROFS)
+			failed(cmd, "the replica's daemon does not run, and the file system of %s is read-only: look for disk errors with dmesg, mount it writable, and start the daemon",
+			       database_path(name));
+		else if (!full && !access(database_path(name), F_OK))
 			failed(cmd, "the replica's daemon does not run, and has left no error: start it with systemctl, or with the command that pbftctl join has printed");
 		return;
 	}

@@ -208,7 +208,7 @@ static void refused_client(struct doctor *d, u32 client, u64 by, const char *why
 	else
 		finding(d, WARNING, "client", WHOLE_CLUSTER, "Client %u is refused by %s: %s.\n%s",
 			listed ? client : pbft_subclient_owner(client), REPLICAS(by), why,
-			admins ? "Stop it if it was revoked. Otherwise give it the cluster file that pbftctl members writes, and its present key." :
+			admins ? "Stop it if it was revoked. Otherwise give it the cluster file that pbftctl members writes, and its present key. If the machines went back to a copy, take db/members/cluster.conf of a replica." :
 			"Give it and the replicas the same cluster file; pbftctl reload makes a replica read it.");
 }
 

@@ -71,6 +71,8 @@ static int validate_change(const struct command *cmd, const struct pbft_change *
 		return failed(cmd, "%s", why);
 	*after = now;
 	warn_of_overrides(cmd, ch);
+	if (now->retain && !c->retain)
+		failed(cmd, "warning: clients and gateways of 0.2.0 or older cannot read Retain, and are cut off by the next epoch: upgrade them first");
 	if (next && next->cfg.clock_skew && next->cfg.clock_skew <
 	    min_t(u64, NSEC_PER_MSEC, c->cfg.clock_skew ?: U64_MAX))
 		rc = failed(cmd, "with a ClockSkew below 1ms no batch would be accepted: is the unit right?");
@@ -250,7 +252,7 @@ static int add_signature(struct signing *s, const u8 key[32])
 	if (!admin) {
 		admin = pbft_cluster_admin(s->after, sign_key);
 		if (!admin)
-			return failed(s->cmd, "the key belongs to no administrator in the cluster file or in the change");
+			return failed(s->cmd, "the key belongs to no administrator in the cluster file or in the change; init has written the first one's key to admin.key");
 		return key_proofs_add(&s->proofs, ch, admin->id, key) ?
 		       failed(s->cmd, "cannot add the signature that proves possession of the new administrator key") : 0;
 	}

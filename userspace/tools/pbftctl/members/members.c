@@ -269,7 +269,8 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 	    pbft_members_change(then, ch, &head, why) ||
 	    lockout_check(ch, &t->proofs, t->m.now, then->now, why) ||
 	    supported_check(ch, t->m.now, why))
-		return failed(t->cmd, "refused: %s", why);
+		return failed(t->cmd, "refused: %s%s", why,
+			      ch->n_signed ? "" : "; sign it with \"pbftctl sign FILE --key admin.key\"");
 	/*
 	 * The change must not revoke the client that submits it. We do not know that anybody still
 	 * has another client's key, so the next change might be impossible to submit.

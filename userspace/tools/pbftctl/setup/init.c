@@ -19,6 +19,7 @@
 #include "tools/pbftctl/config/new_cluster.h"
 
 #define FIRST_CLIENT	100
+#define SHORT_REVISIONS_END	100000000000000ull
 
 /*
  * The settings that differ from the defaults, which cannot change because existing cluster files
@@ -147,6 +148,18 @@ static void print_cluster(const struct init *in, FILE *f, u64 id)
 }
 
 /*
+ * An etcd that has continued one of our clusters may be ahead of the time. Return the base that makes
+ * up for it, without which the revisions would get 16 digits.
+ */
+static u64 import_lead(u64 revision)
+{
+	const u64 due = pbft_short_revision(clock_ns(CLOCK_REALTIME)) + PBFT_RESTORE_LEAD;
+	const u64 next = revision + PBFT_IMPORT_GAP + 1;
+
+	return next > due && next < SHORT_REVISIONS_END ? next - due : 0;
+}
+
+/*
  * Generate the keys and the cluster file. The file is parsed and printed again, which validates it
  * and gives it the same text that the daemons will print.
  */
@@ -179,6 +192,8 @@ static int make_cluster(struct init *in)
 		rc = in->text ? 0 : failed(in->cmd, "out of memory");
 		if (!rc && in->revision && (c.state_format != 2 || strcmp(in->snapshot.service, "mvcc")))
 			rc = usage_error(in->cmd, "--after-revision needs --from with a snapshot of the service mvcc, and StateFormat = 2");
+		if (!in->revision && c.state_format == 2)
+			in->revision = import_lead(in->snapshot.etcd.revision);
 		pbft_cluster_free(&c);
 	}
 	free(text);
@@ -200,6 +215,7 @@ static int write_bundles(const struct init *in)
 	int rc = 0;
 
 	strcpy(b.service, in->service);
+	b.made = clock_ns(CLOCK_REALTIME) / NSEC_PER_SEC;
 	if (in->from)
 		hex_text(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
 	/* Earlier releases refuse a bundle with a time. They refuse these three cases anyway. */
@@ -213,6 +229,7 @@ static int write_bundles(const struct init *in)
 	}
 	b.role = BUNDLE_CLIENT;
 	b.snapshot[0] = 0;
+	b.made = 0;
 	b.time = 0;
 	b.revision = 0;
 	memcpy(b.key, in->client.key, sizeof(b.key));

@@ -11,6 +11,7 @@
  * With --client, it registers a client instead, and assigns its role in the same change.
  */
 #include <inttypes.h>
+#include <libgen.h>
 #include <unistd.h>
 
 #include "tools/pbftctl/config/bundle.h"
@@ -154,7 +155,8 @@ static int check_standby(struct invite *v, struct admin_session *s, const struct
 	const enum standby_state state = ask_standby(admin_cluster(s), node->id);
 
 	v->joined = state == STANDBY_RUNNING;
-	if (state == STANDBY_UNPROVEN)
+	/* At a spare port, it is the lost machine itself, with the bundle of its last replacement. */
+	if (state == STANDBY_UNPROVEN && !strcmp(v->standby_at, v->endpoint))
 		return failed(v->cmd, "a daemon runs at %s, but does not show the key of standby %u: if it has just started, try again; if it belongs to another cluster, give this machine another port",
 			      v->standby_at, node->id);
 	return v->joined ? 0 : submit_step(v, s, "forget %u", node->id);
@@ -385,11 +387,37 @@ static int prepare_member(struct invite *v, const char *machine, char name[NAME_
 	return 0;
 }
 
+/* Without --dir, act on the cluster that PBFT_CLUSTER names for the other commands, or refuse. */
+static int find_directory(struct invite *v)
+{
+	const char *named = getenv("PBFT_CLUSTER");
+	struct pbft_cluster *a = NULL, *b = NULL;
+	static char dir[PATH_MAX];
+	bool differ;
+
+	v->dir = DEFAULT_DIRECTORY;
+	if (!named || !*named)
+		return 0;
+	snprintf(dir, sizeof(dir), "%s", named);
+	snprintf(v->admin_key, PATH_MAX, "%s/admin.key", dirname(dir));
+	snprintf(dir, sizeof(dir), "%s", named);
+	if (!access(v->admin_key, F_OK))
+		v->dir = dirname(dir);
+	snprintf(v->conf, PATH_MAX, "%s/cluster.conf", v->dir);
+	differ = !pbft_cluster_open(&a, named, NULL, 0) && !pbft_cluster_open(&b, v->conf, NULL, 0) &&
+		 a->cfg.cluster != b->cfg.cluster;
+	pbft_cluster_close(a);
+	pbft_cluster_close(b);
+	return !differ ? 0 : usage_error(v->cmd, "PBFT_CLUSTER names another cluster than %s: give the directory that init has written by --dir",
+					 v->conf);
+}
+
 static int prepare(struct invite *v, const char *machine)
 {
 	char name[NAME_MAX];
 
-	v->dir = v->dir ?: DEFAULT_DIRECTORY;
+	if (!v->dir && find_directory(v))
+		return EXIT_USAGE;
 	if (v->add && v->replace)
 		return usage_error(v->cmd, "--add and --replace exclude each other");
 	if (strlen(v->dir) >= PATH_MAX - NAME_MAX - 1)
@@ -452,7 +480,7 @@ const struct command cmd_invite = {
 	"  --add              add the machine as a voter\n"
 	"  --dir DIR          the directory created by pbftctl init, with cluster.conf,\n"
 	"                     client.key and admin.key; the bundle is also written there;\n"
-	"                     default: cluster\n"
+	"                     default: that of $PBFT_CLUSTER if it has admin.key, or cluster\n"
 	"  --service SERVICE  the cluster's service; default: the one in DIR/clients.bundle\n"
 	"  --timeout SECONDS  exit with status 3 after this time; default 180\n",
 	.run = run,

@@ -29,6 +29,8 @@
 #define USER		"pbft"
 #define NAME_CHARS	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 #define DIR_MAX		1024
+#define SERVICE_FILE	"service"	/* the bundle's options for the service, for a start without it */
+#define BEGIN_SECONDS	(3 * 86400)	/* for how long after init --run may begin the cluster */
 
 struct join {
 	const struct command *cmd;
@@ -64,8 +66,11 @@ static bool exists(const char *path)
 
 static int os_failed(const struct join *j, const char *path, int err)
 {
+	if (err == EACCES && j->dir)
+		return failed(j->cmd, "%s: %s; this program runs as user %u, who must own %s", path,
+			      strerror(err), geteuid(), j->dir);
 	return failed(j->cmd, "%s: %s%s", path, strerror(err),
-		      err == EACCES && !j->dir ? "; run this as root, or use --dir" : "");
+		      err == EACCES ? "; run this as root, or use --dir" : "");
 }
 
 static int chown_to_daemon(const struct join *j, const char *path)
@@ -221,6 +226,16 @@ static bool is_later_key(const struct join *j, const u8 key[32])
 	return invited->serial <= serials;
 }
 
+/* With fsGroup, Kubernetes gives the group access to all files of a volume at each mount. */
+static int protect_key(const struct join *j)
+{
+	struct stat sb;
+
+	if (j->run && !stat(j->key, &sb) && sb.st_mode & 070 && chmod(j->key, sb.st_mode & 0707))
+		return os_failed(j, j->key, errno);
+	return 0;
+}
+
 /*
  * Refuse an installed key that differs from the bundle's, because it may belong to another machine
  * or to one that has left the cluster. Only a client's key that has ended is replaced, and that of a
@@ -230,17 +245,13 @@ static int check_key(struct join *j)
 {
 	const bool client = j->b.role == BUNDLE_CLIENT;
 	u8 key[32], public_key[32];
-	struct stat sb;
 	bool same;
 
 	if (client && !bundle_key_owner(&j->b.cluster, j->b.key))
 		return failed(j->cmd, "the key in this bundle was rotated or revoked: ask for a new bundle");
 	if (!exists(j->key))
 		return 0;
-	/* With fsGroup, Kubernetes gives the group access to all files of a volume at each mount. */
-	if (j->run && !stat(j->key, &sb) && sb.st_mode & 070 && chmod(j->key, sb.st_mode & 0707))
-		return os_failed(j, j->key, errno);
-	if ((client ? load_client_key : load_key)(j->cmd, key, public_key, j->key))
+	if (protect_key(j) || (client ? load_client_key : load_key)(j->cmd, key, public_key, j->key))
 		return EXIT_FAILED;
 	same = !memcmp(key, j->b.key, sizeof(key));
 	j->later_key = !same && !client && is_later_key(j, key);
@@ -258,7 +269,10 @@ static int check_key(struct join *j)
 		      "use that one, or --name for a further replica. If this bundle is to replace the machine's own replica, stop that, and move its database and journal away");
 }
 
-/* With --restore, accept an existing database only if it was restored from the same snapshot. */
+/*
+ * With --restore, accept an existing database only if it was restored from the same snapshot. With
+ * --run, leave that to the daemon, which can repair a database that we cannot open.
+ */
 static int check_database(const struct join *j)
 {
 	char id[2 * PBFT_DIGEST_LEN + 1];
@@ -267,7 +281,7 @@ static int check_database(const struct join *j)
 	struct database db;
 	int rc;
 
-	if (!j->restore || !exists(in_state(j, "db/data.mdb").s))
+	if (!j->restore || j->run || !exists(in_state(j, "db/data.mdb").s))
 		return 0;
 	rc = find_database(&db, j->cmd, j->name, in_state(j, "db").s) ?: open_database(&db, false, &st);
 	if (rc)
@@ -382,6 +396,11 @@ static int mark_first_start(const struct join *j)
 
 	if (j->b.role != BUNDLE_VOTER || j->later_key || (rmdir(dir.s) && errno != ENOENT))
 		return 0;
+	/* Nobody watches a container that restarts, and all machines may have lost their volumes. */
+	if (j->run && j->b.made && clock_ns(CLOCK_REALTIME) / NSEC_PER_SEC > j->b.made + BEGIN_SECONDS) {
+		print_warning("the bundle is more than three days old, so it can rejoin a running cluster, but not begin one: if no replica has its state, run pbftctl init again, with --from if there is a backup");
+		return 0;
+	}
 	if (getentropy(nonce, sizeof(nonce)))
 		return failed(j->cmd, "cannot get random numbers: %s", strerror(errno));
 	hex_text(text, nonce, sizeof(nonce));
@@ -524,6 +543,36 @@ static void remove_files(const struct join *j)
 	unlink(j->conf);
 }
 
+static void write_options(const struct join *j, char options[SERVICE_MAX + 128])
+{
+	sprintf(options, "--service %s%s%s%.80s", j->b.service, j->b.retain ? " --retain " DEFAULT_RETAIN : "",
+		j->listen[0] ? " --listen " : "", j->listen);
+}
+
+/*
+ * Become the replica of a directory that has joined before, if the bundle is gone. Kubernetes then
+ * mounts an empty directory in its place. Return 0 if the bundle has to be read.
+ */
+static int run_without_bundle(struct join *j)
+{
+	char options[SERVICE_MAX + 128], err[512], *text;
+	struct stat sb;
+	bool known;
+
+	if (!j->run || !j->dir || (stat(j->arg[0], &sb) ? errno != ENOENT : !S_ISDIR(sb.st_mode)))
+		return 0;
+	if (find_paths(j))
+		return EXIT_USAGE;
+	if (pbft_file_text(in_state(j, SERVICE_FILE).s, sizeof(options), &text, err, sizeof(err)))
+		return failed(j->cmd, "%s is missing or a directory, and %s needs its bundle: in Kubernetes, put that into the Secret",
+			      j->arg[0], j->dir);
+	known = sscanf(text, "--service %255s", j->b.service) == 1 && !check_service(j->b.service);
+	j->b.retain = strstr(text, " --retain ");
+	free(text);
+	write_options(j, options);
+	return known ? protect_key(j) ?: become_replica(j, options) : 0;
+}
+
 static int join_replica(struct join *j)
 {
 	char options[SERVICE_MAX + 128], command[5 * PATH_MAX] = "";
@@ -533,9 +582,10 @@ static int join_replica(struct join *j)
 
 	if (rc && first && j->restore)
 		remove_files(j);
-	snprintf(options, sizeof(options), "--service %s%s%s%.80s", j->b.service,
-		 j->b.retain ? " --retain " DEFAULT_RETAIN : "",
-		 j->listen[0] ? " --listen " : "", j->listen);
+	write_options(j, options);
+	/* A failure, as on a full disk, only means that the next start needs the bundle too. */
+	if (!rc && j->dir && !exists(in_state(j, SERVICE_FILE).s))
+		pbft_file_replace(in_state(j, SERVICE_FILE).s, options, strlen(options));
 	if (j->run)
 		return rc ?: become_replica(j, options);
 	if (j->dir)
@@ -573,7 +623,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		{ .name = "client", .value = &j.client },
 	};
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), j.arg, 1, 1 + VALUES_MAX) ?:
-		 bundle_read(cmd, &j.b, j.arg[0]);
+		 run_without_bundle(&j) ?: bundle_read(cmd, &j.b, j.arg[0]);
 
 	/* All pods have the same command, but one that was invited later fetches its state. */
 	if (j.run && j.b.role == BUNDLE_STANDBY)
