@@ -225,6 +225,15 @@ static void tick_among_live_peers(void)
 	peers_drain(&p);
 }
 
+/* Take a checkpoint at once, because one that lasts would excuse the proposer. */
+static void execute(u64 seq)
+{
+	peers_execute(&p, seq, 1);
+	peers_drain(&p);
+	if (p.snapshot == seq)
+		pbft_checkpointed(p.core, p.now, seq, &(struct pbft_digest){ 0 });
+}
+
 static void test_long_batch(void)
 {
 	const struct peers_batch b = peers_one(2, 2);
@@ -233,7 +242,7 @@ static void test_long_batch(void)
 	peers_commit(&p, 1, &b);
 	peers_request(&p, PEERS_CLIENT, 3, 8);
 	pass(p.cfg.t_base);
-	peers_execute(&p, 2, 1);
+	execute(2);
 	tick_among_live_peers();
 	ok(!p.core->pending, "a request does not time out because of our own long execution");
 	pass(p.cfg.t_base);
@@ -272,7 +281,7 @@ static void commit_late(u64 t, u64 time)
 	for (const u64 end = p.now + time; p.now < end;)
 		tick_among_live_peers();
 	peers_commit(&p, 1, &b);
-	peers_execute(&p, t, 1);
+	execute(t);
 }
 
 static void test_lone_accuser(void)

@@ -12,14 +12,18 @@ batches()
 		>bench 2>&1 || bail "no answer"
 }
 
-# damage TEXT OFFSET BYTE: stop machine 3, and change a byte at that offset from each copy of TEXT
+# damage TEXT OFFSET BYTE: change a byte at that offset from each copy of TEXT on machine 3. That has
+# restarted, so its cache is empty, and has finished its scrub, which would find the damage first.
 damage()
 {
-	votes 3 && within 120 has_executed && stop 3 || bail "machine 3 does not stop"
+	{ votes 3 && within 120 has_executed && stop 3 && run 3 && votes 3 &&
+		logs 3 'scrub has verified'; } || bail "machine 3 does not restart"
+	kill -STOP "$(cat pid.3)"
 	grep -abo "$1" "$(db 3)/data.mdb" >places || bail "$1 is not in the database"
 	while IFS=: read -r place _; do
 		printf %b "$3" | dd of="$(db 3)/data.mdb" bs=1 seek=$((place + $2)) conv=notrunc 2>/dev/null
 	done <places
+	kill -CONT "$(cat pid.3)"
 }
 
 last_batch() { pbftctl show "$(db "$1")" --json | sed -n 's/^ *"last_exec": *\([0-9]*\).*/\1/p' | head -n 1; }
@@ -33,26 +37,22 @@ logs 3 'cluster version is now' || bail "machine 3 does not take part"
 
 app put first-page right-value
 damage right-value 0 R
-run 3
 app put other 1
 check "a write to the page of a damaged value notices it" logs 3 'does not match its digest'
 check "the replica repairs itself" is_repaired
 check "its snapshot has the right value" grep -qa right-value backup
 
-# The byte that is changed from here on is the length of the key in an event. The scrub is given no
-# chance to be first, except by the read.
+# The byte that is changed from here on is the length of the key in an event.
 app put written needle
 damage writtenneedle -4 '\011'
 app put written again
-run 3
 check "a write meets damage" logs 3 '1 of the database.s pages are damaged'
 check "the same process repairs itself" is_repaired
 
 app put read needle
 batches 100
 damage readneedle -4 '\011'
-run 3
-votes 3 && batches 40
+batches 40
 check "a read meets damage, and the client gets the right value" within 120 read_meets_it
 check "the scrub repairs it" logs 3 '1 damaged, 1 repaired'
 
