@@ -36,7 +36,7 @@ listing() { k get "$1" -o "jsonpath={range .items[*]}{.metadata.name} $2{'\n'}{e
 contents() { listing configmaps,events "{.metadata.uid} {.data.text}${1-}"; }
 versions() { listing configmaps '{.metadata.resourceVersion}'; }
 is_reflected() { versions | cmp -s - reflected; }
-is_copied() { page sha256sum && [ "$(sort -u messages | wc -l)" = 1 ]; }
+is_copied() { page count && grep -qx complete messages; }
 end() { kill -9 "$1" && within 60 gone "$1"; }
 serve() { endpoint=$1 && start_apiserver --event-ttl=1h; }
 now() { date +%s%3N; }
@@ -101,6 +101,8 @@ page 'empty.db\|^revision='
 end "$etcd_pid"
 rm -r etcd.data && mv etcd.new etcd.data
 ETCD='' start_etcd
+(GATEWAY=127.0.0.1:1 && ! is_copied)
+ok $? "an empty etcd is no copy of a gateway that fails"
 page make-mirror
 mirror=$!
 check "make-mirror copies all keys" within 600 is_copied
