@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* pbftctl doctor: reports present and impending problems of the cluster, with remedies. */
+#include <errno.h>
 #include <ctype.h>
 #include <inttypes.h>
 #include <sys/statvfs.h>
