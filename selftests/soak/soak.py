@@ -349,8 +349,9 @@ class Soak:
                       options.seed)
         took = self.wait("the store is filled", lambda: bool(self.seconds()),
                          PATIENCE + options.size)
-        print(f"# the store is filled with {options.size} MB and aged in {took:.0f} s, "
-              f"with {self.view_changes()} view changes", flush=True)
+        print(f"# the store is filled with {options.size} MB and aged in {took:.0f} s", flush=True)
+        changes = self.view_changes()
+        self.report(not changes, f"no view change while it is filled and aged: {changes} occur")
         for i in range(4):
             self.wait(f"machine {i} votes", lambda: self.votes(i))
         loaded = self.now()
