@@ -16,6 +16,7 @@ bench-etcd:
 	scripts/deps.sh build etcd peers
 	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs)
 	PBFT_BIN=$(B)/bin selftests/etcd/bench.sh
+	PBFT_BIN=$(B)/bin selftests/etcd/bench-perf.sh
 
 ## bench-import: compare the import of 1 GB from etcd with a restore; ARGS goes to bench-import.sh
 bench-import: $(B)/bin/pbftctl

@@ -1,0 +1,69 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# The last part of `make bench-etcd`: etcd's own acceptance test, `etcdctl check perf --load=l`, on the
+# cluster of pbftctl init behind pbft-etcd, and on three members of etcd. Both use the disk of TMPDIR.
+# Each process stands for a machine. Its figures are those of the minute in which the test writes.
+# shellcheck disable=SC2317 # called by name
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/../user/lib.sh"
+# shellcheck source=selftests/user/libjoined.sh
+. "$USER_TEST/selftests/user/libjoined.sh"
+# shellcheck source=selftests/etcd/lib-bench.sh
+. "$USER_TEST/selftests/etcd/lib-bench.sh"
+
+export ETCDCTL_API=3
+seconds=60
+
+# usage PID...: print for each process its name, its processor time in ticks and its device bytes
+usage()
+{
+	for process; do
+		awk '{ gsub(/[()]/, ""); printf "%s %d ", $2, $14 + $15 }' "/proc/$process/stat"
+		sed -n 's/^write_bytes: //p' "/proc/$process/io"
+	done
+}
+
+# measure NAME ENDPOINT PID...
+measure()
+{
+	name=$1 target=$2
+	shift 2
+	usage "$@" >before
+	etcdctl --endpoints "$target" check perf --load=l >perf 2>&1 &
+	sleep $seconds
+	usage "$@" >after
+	wait $!
+	rate=$(sed -n 's/.*Throughput[^0-9]*\([0-9]*\) writes.*/\1/p' perf)
+	[ -n "$rate" ] || bail "etcdctl has failed on $name: $(tail -n 1 perf)"
+	echo "$name:"
+	tr '\r' '\n' <perf | sed -n 's/.*\(\(PASS\|FAIL\): \|^Slowest\|^Stddev\)/  \1/p'
+	paste before after | awk -v puts=$((rate * seconds)) -v hz="$(getconf CLK_TCK)" '{
+		printf "  %-10s %5.0f us and %6.0f device bytes for a put\n", $1,
+			($5 - $2) * 1e6 / hz / puts, ($6 - $3) / puts
+	}'
+}
+
+skip_without etcd etcdctl busybox
+ctl init "$(machine 0)" "$(machine 1)" "$(machine 2)" "$(machine 3)" || bail "$(cat err)"
+ctl join cluster/clients.bundle --dir app || bail "$(cat err)"
+for n in 0 1 2 3; do
+	pbftctl join "$(bundle $n)" --userspace --dir "m$n" --run >"log.$n" 2>&1 &
+	echo $! >"pid.$n"
+	pids="$pids $!"
+done
+logs 1 'cluster version is now' || bail "the cluster does not start: $(tail -n 1 log.1)"
+pbft-etcd -c app/cluster.conf -k app/client.key -l "127.0.0.1:$((port + 1))" 2>log.gateway &
+echo $! >pid.gateway
+pids="$pids $!"
+logs gateway listening || bail "$(cat log.gateway)"
+# shellcheck disable=SC2086 # a list of processes
+measure kpbft "127.0.0.1:$((port + 1))" $pids
+echo "  view changes: $(pbftctl show "$(db 1)" --json | sed -n 's/^ *"view": *\([0-9]*\).*/\1/p' | head -n 1)"
+stop gateway 0 1 2 3
+rm -rf m?
+
+pids=
+start_members
+within 60 find_leader || bail "etcd has no leader"
+# shellcheck disable=SC2086
+measure "$(etcd --version | head -n 1)" "$leader" $pids
