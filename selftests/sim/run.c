@@ -177,8 +177,10 @@ static void replica_event(struct sim *sim, struct sim_event *ev)
 			app_work(node);
 		break;
 	case SIM_EV_COMMITTED:
-		if (node->up && ev->gen == node->app.gen && ev->arg == node->app.commits)
+		if (node->up && ev->gen == node->app.gen && ev->arg == node->app.commits) {
 			app_commit_end(node);
+			app_schedule(node);
+		}
 		break;
 	case SIM_EV_DISK:
 		if (node->up && ev->gen == node->incarnation)

@@ -172,8 +172,6 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 	o->store.stop_fd = d->sigfd;
 	o->store.summed = c && c->state_format == 2;
 	o->store.background = true;
-	/* A vote on a failure of the service relies on it: see enter_epoch(). */
-	o->store.every_checkpoint = o->exec.service;
 	if (o->exec.service)
 		rc = start_services(d);
 	rc = rc ?: pbft_apply_open(&d->store, &o->store, d->err, sizeof(d->err));

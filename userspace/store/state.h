@@ -57,7 +57,6 @@ struct pbft_store_opts {
 	bool summed;		/* a new database uses homomorphic page hashes (state format 2) */
 	bool migrate;		/* propose to the other voters to switch to state format 2 */
 	bool background;	/* a thread may commit the checkpoints */
-	bool every_checkpoint;	/* leave none out, even if execution must wait for that thread */
 	bool no_snapshots;		/* do not rebuild snapshots from the undo log */
 	/*
 	 * Once this descriptor is readable, the verification that @check requests is aborted with

@@ -76,7 +76,7 @@ void pbft_disks_stable(struct pbft_core *c)
 		stalled(c, c->now - c->commit_progress);
 	d->expected -= d->expected / DECAY_PART;
 	if (timed)
-		d->expected = max(d->expected, c->now - d->due_since);
+		d->expected = max(d->expected, min(c->now - d->due_since, c->cfg.t_max));
 	d->due_since = c->now;
 }
 
@@ -86,11 +86,10 @@ void pbft_snapshot_ask(struct pbft_core *c, u64 seq)
 	c->disks.own_since = c->disks.own_since ?: c->now;
 }
 
-/* The application may leave out a checkpoint that a batch has followed, but not the last one. */
 void pbft_snapshot_taken(struct pbft_core *c, u64 seq)
 {
 	pbft_disks_tick(c);
-	c->disks.own_since = c->delivered.seq > seq && !(c->delivered.seq % c->cfg.k) ? c->now : 0;
+	c->disks.own_since = c->delivered.seq >= seq + c->cfg.k ? c->now : 0;
 }
 
 void pbft_disks_tick(struct pbft_core *c)

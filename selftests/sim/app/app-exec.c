@@ -135,7 +135,6 @@ static const struct kv_answer *execute_batch(struct sim_node *node, const struct
 	if (it->head.time < pbft_batch_time(it->batch))
 		sim_violation(node->sim, "replica %u: the agreed time of %llu precedes its timestamp",
 			      node->id, (unsigned long long)it->head.seq);
-	node->app.checkpoint_waits = false;	/* like pbftd, leave that checkpoint out */
 	s->head.time = it->head.time;
 	for (i = 0; i < count; i++) {
 		struct pbft_batch_req req;

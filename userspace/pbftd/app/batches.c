@@ -218,12 +218,13 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 		pbft_xfer_account_work(app->xfer);
 	app->fetch.wanted = false;
 	/*
-	 * The window has room, so the others are ahead of our disk. Leave out a checkpoint that still
-	 * has to wait. No batch follows the window's last checkpoint, so all replicas take that one.
+	 * The window has room, so the others are ahead of our disk. Wait for it anyway: if one of them
+	 * fails, the rest may need our CHECKPOINT to move their windows.
 	 */
-	if (app->checkpoint_waits)
-		pbft_app_collect(app, app->st->opts.every_checkpoint);
-	app->checkpoint_waits = false;
+	if (app->checkpoint_waits) {
+		check_store(app, pbft_store_join(app->st));
+		pbft_app_collect(app, false);
+	}
 	a = next_answer(app, head->seq);
 	if (!a)
 		return;

@@ -410,7 +410,8 @@ static const struct command actions[] = {
 		.summary = "Write a replica's state to FILE; - is the standard output.",
 		.help =
 		"For a running replica, saves the next checkpoint, which includes everything\n"
-		"executed so far. For a stopped replica, saves its latest state.\n"
+		"executed so far. For a stopped replica, saves its latest state. Warns if no\n"
+		"quorum has confirmed the saved state in time.\n"
 		"  --db DIR           the database, if NAME is an instance and not a systemd service\n"
 		"  --last-checkpoint  save the last checkpoint instead, without waiting\n"
 		"  --timeout SECONDS  exit with status 3 if the checkpoint is not reached\n"
