@@ -217,7 +217,7 @@ void pbft_tick(struct pbft_core *c, u64 now)
 
 u64 pbft_next_deadline(const struct pbft_core *c)
 {
-	u64 at = status_due(c), next_batch = c->last_pp + pbft_batch_gap(c);
+	u64 at = status_due(c);
 
 	if (c->stopped)
 		return U64_MAX;
@@ -240,7 +240,7 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 		at = min(at, oldest_waiting(c)->wait_since + c->cfg.t_base / 2);
 	/* never return a time in the past, because the host would then tick in a busy loop */
 	at = max(at, c->now + c->cfg.t_resend / 4);
-	if (next_batch > c->now && c->pending_total)
-		at = min(at, next_batch);
+	if (c->proposer == c->self && c->pending_total && c->last_pp + pbft_batch_gap(c) > c->now)
+		at = min(at, c->last_pp + pbft_batch_gap(c));
 	return min(at, max(pbft_pace_due(c), c->now + c->cfg.t_base / 8192));
 }
