@@ -13,7 +13,7 @@ LENGTH_OFFSET = -4      # where an event has the length of its key, relative to 
 
 
 def damage(monitor: Monitor, rng: random.Random, impaired: object) -> None:
-    """The monitor goes on comparing the victim's digests, so the damage must not enter one."""
+    """A replica that finds damage sends a wrong digest on purpose, so it counts as faulty."""
     voters = monitor.members().voters
     victim = rng.choice([m for m in voters if m.byzantine] or voters)
     value, file = rng.randbytes(20), victim.db / "data.mdb"
@@ -29,6 +29,7 @@ def damage(monitor: Monitor, rng: random.Random, impaired: object) -> None:
     monitor.settle()
     monitor.wait(f"{victim} to store the record", lambda: KEY + value in file.read_bytes(), 0.5)
     victim.kill()
+    was_byzantine, victim.byzantine = victim.byzantine, True
     with file.open("r+b") as disk:
         for copy in re.finditer(re.escape(KEY + value), disk.read()):
             disk.seek(copy.start() + LENGTH_OFFSET)
@@ -45,3 +46,5 @@ def damage(monitor: Monitor, rng: random.Random, impaired: object) -> None:
             client.delete(KEY)
     monitor.settle()
     monitor.wait(f"{victim} to repair its database", is_repaired, 0.5)
+    victim.byzantine = was_byzantine
+    monitor.settle()

@@ -12,7 +12,8 @@ for r in 0 1 2 3; do
 	LD_PRELOAD=$bin/lacking-host.so SLOW_DISK=hang start $r --genesis --journal j.$r --journal-size 64M
 done
 for r in 0 1 2 3; do within 120 grep -q 'cluster version is now' log.$r || bail "replica $r is not up"; done
-kv 100 put other same && kv 100 put key old && caught_up
+# A daemon tracks which keys change from its first read on.
+kv 100 put other same && quiet kv 101 get other && kv 100 put key old && caught_up
 before=$(field 1 flush_waits)
 
 : >hang

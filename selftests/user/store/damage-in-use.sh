@@ -45,7 +45,7 @@ check "its snapshot has the right value" grep -qa right-value backup
 # The byte that is changed from here on is the length of the key in an event.
 app put written needle
 damage writtenneedle -4 '\011'
-app put written again
+app cas written needle again
 check "a write meets damage" logs 3 '1 of the database.s pages are damaged'
 check "the same process repairs itself" is_repaired
 
