@@ -29,14 +29,14 @@ measure()
 	name=$1 target=$2
 	shift 2
 	usage "$@" >before
-	etcdctl --endpoints "$target" check perf --load=l >perf 2>&1 &
+	etcdctl --endpoints "$target" check perf --load=l >report 2>&1 &
 	sleep $seconds
 	usage "$@" >after
 	wait $!
-	rate=$(sed -n 's/.*Throughput[^0-9]*\([0-9]*\) writes.*/\1/p' perf)
-	[ -n "$rate" ] || bail "etcdctl has failed on $name: $(tail -n 1 perf)"
+	rate=$(sed -n 's/.*Throughput[^0-9]*\([0-9]*\) writes.*/\1/p' report)
+	[ -n "$rate" ] || bail "etcdctl has failed on $name: $(tail -n 1 report)"
 	echo "$name:"
-	tr '\r' '\n' <perf | sed -n 's/.*\(\(PASS\|FAIL\): \|^Slowest\|^Stddev\)/  \1/p'
+	tr '\r' '\n' <report | sed -n 's/.*\(\(PASS\|FAIL\): \|^Slowest\|^Stddev\)/  \1/p'
 	paste before after | awk -v puts=$((rate * seconds)) -v hz="$(getconf CLK_TCK)" '{
 		printf "  %-10s %5.0f us and %6.0f device bytes for a put\n", $1,
 			($5 - $2) * 1e6 / hz / puts, ($6 - $3) / puts

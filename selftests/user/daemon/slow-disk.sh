@@ -13,7 +13,7 @@ for r in 0 1 2 3; do
 done
 for r in 0 1 2 3; do within 120 grep -q 'cluster version is now' log.$r || bail "replica $r is not up"; done
 # A daemon tracks which keys change from its first read on.
-kv 100 put other same && quiet kv 101 get other && kv 100 put key old && caught_up
+kv 100 put other same && kv 101 get other >out && kv 100 put key old && caught_up
 before=$(field 1 flush_waits)
 
 : >hang
