@@ -6,8 +6,8 @@
 #define LOAD_REQUESTS	4u
 #define LOAD_BATCHES	8u
 /* Under load, requests gather for a batch until they reach one of these limits: see gathers(). */
-#define GATHER_REQUESTS	32u
-#define GATHER_BYTES	16384u
+#define GATHER_REQUESTS	16u
+#define GATHER_BYTES	8192u
 #define GATHER_TIME	4000000ull	/* 4 ms */
 
 /*

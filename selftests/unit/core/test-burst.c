@@ -69,11 +69,11 @@ static void commit(u64 seq)
 static void test_gathering(void)
 {
 	start_under_load();
-	requests(6, 36);
-	ok(!p.sent[PBFT_PRE_PREPARE], "after a batch of four requests, 31 more gather");
-	requests(37, 37);
-	ok(p.sent[PBFT_PRE_PREPARE] == 1, "32 requests get a further batch");
-	peers_request(&p, PEERS_CLIENT, 38, 17000);
+	requests(6, 20);
+	ok(!p.sent[PBFT_PRE_PREPARE], "after a batch of four requests, 15 more gather");
+	requests(21, 21);
+	ok(p.sent[PBFT_PRE_PREPARE] == 1, "16 requests get a further batch");
+	peers_request(&p, PEERS_CLIENT, 22, 9000);
 	ok(p.sent[PBFT_PRE_PREPARE] == 2, "so does one large request");
 	peers_stop(&p);
 
