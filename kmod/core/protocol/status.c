@@ -251,6 +251,13 @@ static void answer_votes(struct pbft_core *c, const struct requester *a)
 		const struct pbft_slot *s = pbft_slot(c, seq);
 		u8 state = requester_state(a, seq);
 
+		/*
+		 * A peer that has committed the batch in an earlier view asks for no votes. But we
+		 * may need its COMMIT in this view, for which it needs our PREPARE.
+		 */
+		if (s && state == PBFT_STB_COMMITTED && seq <= c->nv_max && !s->committed &&
+		    !(s->commit_seen & BIT_ULL(a->id)))
+			state = PBFT_STB_NONE;
 		if (!s || !s->voted || state == PBFT_STB_COMMITTED ||
 		    pbft_within(c, s->active, c->cfg.t_resend))
 			continue;
