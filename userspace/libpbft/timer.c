@@ -84,10 +84,15 @@ static u64 timeout_min(const struct pbft_client *c)
 	return max_t(u64, c->cluster->cfg.t_base / 32, MIN_TIMEOUT);
 }
 
-/* Return the retransmission timeout without backoff. */
+/*
+ * Return the retransmission timeout without backoff. Its margin is at least a round trip, because a
+ * needless retransmission voids the samples of all requests in flight, and so perpetuates itself.
+ */
 static u64 timeout_base(const struct pbft_client *c)
 {
-	return c->srtt ? max(c->srtt + 4 * c->rttvar, timeout_min(c)) : c->cluster->cfg.t_base;
+	const u64 margin = max(c->srtt, 4 * c->rttvar);
+
+	return c->srtt ? max(c->srtt + margin, timeout_min(c)) : c->cluster->cfg.t_base;
 }
 
 static u64 timeout_now(const struct pbft_client *c)
