@@ -84,13 +84,10 @@ static u64 timeout_min(const struct pbft_client *c)
 	return max_t(u64, c->cluster->cfg.t_base / 32, MIN_TIMEOUT);
 }
 
-/*
- * Return the retransmission timeout without backoff. Its margin is at least a round trip, because a
- * needless retransmission voids the samples of all requests in flight, and so perpetuates itself.
- */
+/* Return the retransmission timeout without backoff. A steady load has almost no variance. */
 static u64 timeout_base(const struct pbft_client *c)
 {
-	const u64 margin = max(c->srtt, 4 * c->rttvar);
+	const u64 margin = max(c->srtt / 4, 4 * c->rttvar);
 
 	return c->srtt ? max(c->srtt + margin, timeout_min(c)) : c->cluster->cfg.t_base;
 }
@@ -180,7 +177,8 @@ void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now)
 		pbft_send_pace_delivered(c, s, now);
 	c->overdue = c->expected && now - s->first_sent > pbft_client_overdue_after(c);
 	c->round_trip = min(c->round_trip, now - s->first_sent);
-	if (c->backoff)
+	/* Keep one doubling until there is a sample, or a timeout that is too short would never grow. */
+	if (c->backoff > (s->first_sent <= c->resent_at))
 		c->backoff--;
 	if (c->window >= c->threshold)
 		bytes = (u64)bytes * WINDOW_MIN / c->window;

@@ -13,7 +13,7 @@ u64 client_timeout(const struct sim_client *c)
 	const struct pbft_config *cfg = &c->sim->plan.cfg;
 	const u64 least = max_t(u64, cfg->t_base / 32, 5 * MS);
 	const u64 most = min(cfg->t_max - cfg->t_max / 4, 8 * cfg->t_base);
-	const u64 margin = max(c->srtt, 4 * c->rttvar);
+	const u64 margin = max(c->srtt / 4, 4 * c->rttvar);
 	const u64 base = c->srtt ? max(c->srtt + margin, least) : cfg->t_base;
 
 	return c->sim->plan.adaptive_timers ? min(base << c->backoff, most) : cfg->t_base / 2;
@@ -37,7 +37,7 @@ void client_measure(struct sim_client *c, u64 sent)
 {
 	const u64 rtt = c->sim->now - sent;
 
-	c->backoff -= c->backoff > 0;
+	c->backoff -= c->backoff > (sent <= c->resent_at);
 	if (sent <= c->resent_at)
 		return;		/* Karn's rule */
 	if (!c->srtt) {
