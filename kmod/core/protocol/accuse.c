@@ -125,6 +125,10 @@ void pbft_accusations_end(struct pbft_core *c)
 	struct pbft_pace *p = &c->pace;
 	u32 i;
 
+	/* In the crash model we follow one VIEW-CHANGE, which may overtake its accusation. */
+	if (c->cfg.crash_only && own && own->accused == c->proposer &&
+	    pbft_has_survivor(&c->voters, accusers(c, own->accused) | departed(c)))
+		p->seconded = true;
 	/* The delay is 0 unless a correct replica has measured it. */
 	if (own && own->took && p->seconded) {
 		record_replacement(c, own);
