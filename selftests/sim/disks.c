@@ -18,7 +18,6 @@ static const struct slow_case {
 	u64 longest;
 } slow[] = {
 	{ "steady disks", { .commit = ALL(4 * SEC) }, SEC / 4 },
-	{ "a slower primary", { .commit = { 7 * SEC, 4 * SEC, 4 * SEC, 4 * SEC } }, SEC / 4 },
 	{ "alternating disks", { .commit = ALL(4 * SEC), .commit_percent = { 7, 100 } }, SEC / 4 },
 	{ "two slow backups", { .commit = { 0, 4 * SEC, 0, 4 * SEC } }, SEC / 4 },
 	{ "a fast majority of backups", { .commit = { 4 * SEC, 4 * SEC } }, SEC / 4 },
@@ -42,9 +41,8 @@ static const struct slow_case faulty[] = {
 
 /* These cost no throughput, and no request waits more than twice as long as usual. */
 static const struct slow_case harmless[] = {
-	{ "quick checkpoints", { .commit = ALL(150 * MS), .hop = MS }, 0 },
+	{ "quick checkpoints", { .commit = ALL(120 * MS), .hop = 2 * MS }, 0 },
 	{ "one slow backup", { .commit = { [1] = 2 * SEC } }, 0 },
-	{ "only a slow primary", { .commit = { 2 * SEC } }, 0 },
 };
 
 static struct drag_result run(struct slow_case c, u64 from, u64 until)

@@ -345,7 +345,7 @@ struct drag_result drag_run(const struct drag_setup *setup)
 	next = set.begins_at;
 	memset(&run, 0, sizeof(run));
 	run.delay = set.delay ?: 4 * set.hop + MS;
-	prng_seed(&run.rng, 1, 99);
+	prng_seed(&run.rng, 1 + set.round, 99);
 	make_plan(&plan);
 	sim->intercept = carry;
 	sim_init(sim, 1, &plan);

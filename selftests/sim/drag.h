@@ -52,6 +52,7 @@ struct drag_load {
 
 /* Times are in ns. A field that is 0 has its default. */
 struct drag_setup {
+	u32 round;		/* selects other random delays */
 	u32 n;			/* 4 */
 	u32 outstanding;	/* operations of each of the eight clients; 1 */
 	struct drag_load keys[DRAG_KEYS];

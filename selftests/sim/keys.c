@@ -145,19 +145,26 @@ static struct drag_result run(const char *name, struct drag_setup setup, u64 unt
 static void check_healthy(const struct keys_case *c)
 {
 	struct drag_setup setup = c->setup;
+	/* With one thread on long links, single runs differ by ten percent, so take a mean. */
+	const u32 rounds = setup.one_thread && setup.hop > MS ? 8 : 1;
 	struct drag_result res, plain;
-	double share;
+	double share = 0;
+	u64 views = 0;
 
 	setup.from = SEC;
-	res = run(c->name, setup, 10 * SEC);
-	setup.round_robin = true;
-	plain = run(c->name, setup, 10 * SEC);
-	/* The rate of bursts depends mostly on their pauses. */
-	share = setup.keys[0].burst ? plain.keys[0].latency / res.keys[0].latency :
-				      res.keys[0].rate / plain.keys[0].rate;
-	ok(!res.views && 100 * share >= (c->limit ?: 95),
+	for (; setup.round < rounds; setup.round++) {
+		setup.round_robin = false;
+		res = run(c->name, setup, 10 * SEC);
+		setup.round_robin = true;
+		plain = run(c->name, setup, 10 * SEC);
+		/* The rate of bursts depends mostly on their pauses. */
+		share += (setup.keys[0].burst ? plain.keys[0].latency / res.keys[0].latency :
+						res.keys[0].rate / plain.keys[0].rate) / rounds;
+		views += res.views;
+	}
+	ok(!views && 100 * share >= (c->limit ?: 95),
 	   "%s: %.1f percent of round robin's speed, %llu view changes", c->name, 100 * share,
-	   llu(res.views));
+	   llu(views));
 }
 
 static void check_hostile(const struct keys_case *c)

@@ -78,7 +78,7 @@ struct app_item {
 	struct kv_op op;	/* for a READ: a copy of its operation */
 };
 
-#define APP_QUEUE	512
+#define APP_QUEUE	2048
 #define APP_SNAPSHOTS	64
 
 struct sim_app {

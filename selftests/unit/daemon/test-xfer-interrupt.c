@@ -51,7 +51,8 @@ int __wrap_mdb_txn_commit(MDB_txn *txn)
 	if (!write_fails())
 		return __real_mdb_txn_commit(txn);
 	mdb_txn_abort(txn);
-	return ENOSPC;
+	errno = ENOSPC;
+	return errno;
 }
 
 int __wrap_fsync(int fd)

@@ -49,12 +49,12 @@ static const char *patches_path(const struct pbft_store *st, char path[PATH_MAX]
 
 int pbft_patches_open(const struct pbft_store *st, int flags)
 {
-	return open(patches_path(st, (char [PATH_MAX]){ 0 }), flags | O_CLOEXEC | O_NOFOLLOW, 0600);
+	return open(patches_path(st, (char [PATH_MAX]) { 0 }), flags | O_CLOEXEC | O_NOFOLLOW, 0600);
 }
 
 void pbft_patches_unlink(const struct pbft_store *st)
 {
-	unlink(patches_path(st, (char [PATH_MAX]){ 0 }));
+	unlink(patches_path(st, (char [PATH_MAX]) { 0 }));
 }
 
 void pbft_patches_free(struct pbft_store *st)
