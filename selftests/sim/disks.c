@@ -41,7 +41,7 @@ static const struct slow_case faulty[] = {
 
 /* These cost no throughput, and no request waits more than twice as long as usual. */
 static const struct slow_case harmless[] = {
-	{ "quick checkpoints", { .commit = ALL(120 * MS), .hop = 2 * MS }, 0 },
+	{ "quick checkpoints", { .commit = ALL(150 * MS) }, 0 },
 	{ "one slow backup", { .commit = { [1] = 2 * SEC } }, 0 },
 };
 

@@ -28,11 +28,11 @@ shows()
 }
 
 # check_phases TASK STEPS: check the logs of the backup, whose daemon got such a task, and of the
-# primary, which has these steps between its proposal and its reply
+# primary, which has these steps between the request and its reply
 check_phases()
 {
 	check "$NAME: the primary's phases are traced in order" shows "primary-$NAME" \
-		"client 101, operation 1: .* request from 101;.* pre-prepare to 1;.* $2;.* reply to 101;\$"
+		"client 101, operation 1: .* request from 101;.* $2;.* reply to 101;\$"
 	check "$NAME: the backup's phases are traced in order" shows "backup-$NAME" \
 		"replica 1;.* pre-prepare from 0;.* $1;.* executed;.* reply to 101;\$"
 }
@@ -70,7 +70,7 @@ diag "$(cat "$T/primary-r.log")"
 # A batch is executed tentatively, unless it is committed before the daemon is ready for it.
 # The PREPAREs may arrive before or after that, but the reply waits for them.
 check_phases '\(tentative\|apply\)' '\(tentative\|apply\);.* executed'
-check "the reply follows the PREPAREs" shows primary-r 'prepare from .* prepare from .* reply to 101;$'
+check "the reply follows the PREPAREs" shows primary-r 'pre-prepare to 1;.* prepare from .* prepare from .* reply to 101;$'
 check_is "the trace has no events of other namespaces" \
 	"$(grep -c ' from 0$\| to 0$' "$T/primary-r.log")" 0
 check_is "JSON has each operation once, from its request to its reply" "$(sed -n \
@@ -101,5 +101,5 @@ primary=$PID
 tracer backup-committed 1 --client 101
 check "client 101 stores one value without ReadOnly" kv_as 101 put alpha one
 wait "$primary" "$PID"
-check_phases apply 'prepare from .* apply;.* executed'
+check_phases apply 'pre-prepare to 1;.* prepare from .* apply;.* executed'
 check "the trace shows commit votes" shows primary-committed ' commit from [12];'
