@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "store/sums.h"
 #include "../kvstore.h"
 #include "store/verify/scrub.h"
 #include "../tap.h"
@@ -158,7 +159,11 @@ static void test_behind(struct pbft_store *src)
 		st = test_store(name, 1);
 		while (st->head.seq < src->head.seq - 12 && !test_apply(st, st->head.seq + 1, &res))
 			;
-		done = kinds[i].damage(st) && !pbft_store_commit(st);
+		done = kinds[i].damage(st);
+		/* The writes have hashed these pages already, which would keep their digests right. */
+		for (u32 page = 0; st->summed && page < PBFT_TREE_SPACE_PAGES; page++)
+			pbft_sums_invalidate(st, page);
+		done = done && !pbft_store_commit(st);
 		network(src, st);
 		done = done && fetch(src, st, 60000 * MS);
 		ok(done && same_state(src, st), "state transfer repairs %s in a lagging state: %s",
