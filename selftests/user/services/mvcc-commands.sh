@@ -177,7 +177,9 @@ last=$(kv 100 revision)
 within 120 grep -q "^$last${tab}put${tab}last${tab}1" all &&
 	[ "$(cut -f 1 all | uniq | xargs)" = "$(seq 2 "$last" | xargs)" ]
 ok $? "a watch has seen every revision in order, through a restart of the primary"
-kv 100 watch '' --prefix --rev 2 --count "$(wc -l <all)" | cmp - all
+# The first watch goes on, and may yet see the lease of a killed program expire.
+cp all so-far
+kv 100 watch '' --prefix --rev 2 --count "$(wc -l <so-far)" | cmp - so-far
 ok $? "a new watch from the first revision gets the same events"
 kv 100 compact "$last"
 check "a watch from a compacted revision reports the revision to resume at" \
