@@ -33,10 +33,14 @@ static void stalled(struct pbft_core *c, u64 took)
 		excuse(c, took);
 }
 
+/* This runs no protocol steps, so it must not leave the time advanced, which could enable some. */
 void pbft_flush_took(struct pbft_core *c, u64 now, u64 ns)
 {
+	const u64 before = c->now;
+
 	pbft_set_now(c, now);
 	stalled(c, ns);
+	c->now = before;
 }
 
 static bool checkpoint_is_due(const struct pbft_core *c)
