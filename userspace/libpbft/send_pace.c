@@ -29,6 +29,7 @@ u64 pbft_send_pace_gap(struct pbft_client *c, u64 now)
 
 void pbft_send_pace_lost(struct pbft_client *c, const struct slot *s, u64 timeout, u64 now)
 {
+	const u64 guess = min_t(u64, timeout / GAPS_PER_TIMEOUT, GAP_MAX);
 	struct send_pace *p = &c->pace;
 
 	p->lost_at = now;
@@ -37,8 +38,10 @@ void pbft_send_pace_lost(struct pbft_client *c, const struct slot *s, u64 timeou
 		p->hold_until = now + c->cluster->cfg.t_base;
 	}
 	/* One repetition repairs random loss. But before the first result, each takes a Timeout. */
-	if (s->to_all || !c->srtt)
-		p->gap = max(p->gap, min_t(u64, timeout / GAPS_PER_TIMEOUT, GAP_MAX));
+	if ((s->to_all || !c->srtt) && guess > p->gap) {
+		p->gap = guess;
+		p->hold_until = 0;	/* only a proven gap is held */
+	}
 }
 
 void pbft_send_pace_delivered(struct pbft_client *c, const struct slot *s, u64 now)

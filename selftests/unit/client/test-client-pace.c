@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Tests large requests over a link with a short queue or random loss, in virtual time. The link's
- * rate and queue are divided equally among the replicas. SEED=N chooses other losses.
+ * rate and queue are divided equally among the replicas. SEED=N chooses other losses and jitter.
  */
 #include <stdlib.h>
 
@@ -84,6 +84,7 @@ static void start(u32 link_mbit, u32 link_queue, bool warm)
 	fk.is_lost = is_lost;
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
 		abort();
+	client->rng = seed;
 	if (warm)
 		submit(1);
 	while (outstanding || client->held)
