@@ -84,7 +84,7 @@ void pbft_deliver(struct pbft_core *c)
 	       c->delivered.seq < c->last_committed) {
 		struct pbft_slot *s = pbft_slot(c, c->delivered.seq + 1);
 
-		if (!s || !s->committed ||
+		if (!s || !s->committed || pbft_disks_hold(&c->disks, s->seq) ||
 		    (!s->cbatch && !pbft_digest_eq(&s->cd, &c->null_d)))
 			break;
 		if (c->executed.seq == c->delivered.seq)

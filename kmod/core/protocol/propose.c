@@ -49,7 +49,7 @@ static bool may_propose(struct pbft_core *c)
 {
 	struct pbft_slot *s;
 
-	if (c->pending || c->stopped || !pbft_proposes(c) ||
+	if (c->pending || c->stopped || !pbft_proposes(c) || pbft_disks_hold(&c->disks, c->next_seq) ||
 	    !pbft_may_vote(c) || pbft_vote_lost(c, c->next_seq) || c->next_seq > pbft_high(c))
 		return false;
 	/*

@@ -37,7 +37,7 @@ static struct pbft_slot *candidate(struct pbft_core *c)
 	    c->executed.seq != c->delivered.seq || c->delivered.seq < c->tentative.paused_until)
 		return NULL;
 	s = pbft_slot(c, c->delivered.seq + 1);
-	if (!s || !(c->tentative.at_vote ? s->voted : s->prepared))
+	if (!s || !(c->tentative.at_vote ? s->voted : s->prepared) || pbft_disks_hold(&c->disks, s->seq))
 		return NULL;
 	return s->batch && !s->committed && has_result_awaited(c, s->batch) ? s : NULL;
 }

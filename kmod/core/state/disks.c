@@ -53,7 +53,11 @@ u64 pbft_batch_gap(const struct pbft_core *c)
 	const u64 spread = c->disks.expected + c->disks.expected / MARGIN_PART;
 	const u64 wait = c->cfg.t_base / WAIT_PART;
 
-	if (likely(spread <= wait) || !checkpoint_is_due(c))
+	if (likely(spread <= wait))
+		return 0;
+	/* The proposer also spreads for its own disk, which the backups allow to be slower. */
+	if (!checkpoint_is_due(c) && !c->disks.own_since &&
+	    (pbft_proposes(c) || c->now >= c->disks.slower_until))
 		return 0;
 	return min((spread - wait) / c->cfg.k, wait);
 }
@@ -75,9 +79,7 @@ void pbft_disks_stable(struct pbft_core *c)
 	/* A checkpoint that has waited for a view change says nothing about the disks. */
 	const bool timed = checkpoint_is_due(c) && !c->pending && d->due_since >= c->entered;
 
-	/* Requests have aged in a full window, where no primary could have ordered them. */
-	if (c->last_committed >= pbft_high(c))
-		stalled(c, c->now - c->commit_progress);
+	pbft_disks_tick(c);
 	d->expected -= d->expected / DECAY_PART;
 	if (timed)
 		d->expected = max(d->expected, min(c->now - d->due_since, c->cfg.t_max));
@@ -87,17 +89,35 @@ void pbft_disks_stable(struct pbft_core *c)
 void pbft_snapshot_ask(struct pbft_core *c, u64 seq)
 {
 	pbft_emit_task(c, PBFT_OUT_SNAPSHOT, seq);
+	if (!c->disks.own_since)
+		c->disks.held_from = seq + c->cfg.k + 1;
 	c->disks.own_since = c->disks.own_since ?: c->now;
 }
 
 void pbft_snapshot_taken(struct pbft_core *c, u64 seq)
 {
+	struct pbft_disks *d = &c->disks;
+
+	if (!pbft_disks_hold(d, seq + c->cfg.k + 1))
+		return;		/* we do not wait for this one */
 	pbft_disks_tick(c);
-	c->disks.own_since = c->delivered.seq >= seq + c->cfg.k ? c->now : 0;
+	if (pbft_within(c, d->own_since, c->cfg.t_max))
+		d->slower_until = 2 * c->now - d->own_since;
+	d->own_since = c->delivered.seq >= seq + c->cfg.k ? c->now : 0;
+	d->held_from = seq + 2 * c->cfg.k + 1;
+	pbft_trigger(c, PBFT_TRIGGER_COMMITTED);
 }
 
 void pbft_disks_tick(struct pbft_core *c)
 {
 	if (pbft_within(c, c->disks.own_since, c->cfg.t_max))
 		stalled(c, c->now - c->disks.own_since);
+	/* A proposer that waits for a disk stops at a checkpoint, and goes on answering. */
+	if (c->last_committed % c->cfg.k ||
+	    !(pbft_proposes(c) || pbft_within(c, c->peers[c->proposer].heard, c->cfg.t_base)))
+		return;
+	if (c->last_committed >= c->h + 2 * c->cfg.k && pbft_within(c, c->commit_progress, c->cfg.t_max))
+		stalled(c, c->now - c->commit_progress);
+	if (c->now < c->disks.slower_until)
+		stalled(c, c->disks.slower_until - c->now);
 }

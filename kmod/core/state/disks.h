@@ -9,7 +9,15 @@ struct pbft_disks {
 	u64 due_since;		/* when the checkpoint after h became due */
 	u64 expected;		/* how long a checkpoint is expected to take to become stable */
 	u64 own_since;		/* since when our application works on a checkpoint, or 0 */
+	u64 held_from;		/* meanwhile, the first batch that must wait for it */
+	u64 slower_until;	/* when a disk of half the speed has written our last checkpoint */
 };
+
+/* A replica neither proposes nor executes more than two intervals beyond its own last checkpoint. */
+static inline bool pbft_disks_hold(const struct pbft_disks *d, u64 seq)
+{
+	return unlikely(d->own_since) && seq >= d->held_from;
+}
 
 /* The proposer leaves this time between two batches. It is 0 unless checkpoints are slow. */
 u64 pbft_batch_gap(const struct pbft_core *c);

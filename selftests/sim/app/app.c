@@ -134,7 +134,7 @@ void app_work(struct sim_node *node)
 	if (app->fetching && it->type != PBFT_OUT_FETCH_STATE && it->type != PBFT_OUT_DISCARD)
 		return;		/* continue when the fetched state has arrived */
 	if (app->checkpoint_waits && (it->type == PBFT_OUT_APPLY || it->type == PBFT_OUT_TENTATIVE))
-		return;		/* continue when that checkpoint has begun */
+		sim_violation(node->sim, "replica %u: a batch would have to wait for a commit", node->id);
 	item = *it;
 	it->batch = NULL;
 	queue_pop(app);

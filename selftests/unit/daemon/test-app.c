@@ -9,7 +9,7 @@
 
 #include "../kvstore.h"
 #include "lib/ops/kv.h"
-#include "pbftd/app/app.h"
+#include "pbftd/app/app_internal.h"
 #include "pbftd/app/checkpoint_delay.h"
 #include "pbftd/app/limit_announce.h"
 #include "../tap.h"
@@ -325,6 +325,12 @@ static void test_wait(void)
 		pbft_app_tick(app, now_ns());
 	ok(seen.checkpointed == seq && now_ns() - began >= backend.timeout / 3,
 	   "the application reports a delayed checkpoint when the delay has passed");
+	app->wait.until = now_ns() + 3600 * NSEC_PER_SEC;
+	batch(seq + 1, "later", false);
+	pbft_app_snapshot(app, seq + 1);
+	pbft_app_discard(app, seq);
+	pbft_app_tick(app, now_ns());
+	ok(seen.checkpointed == seq + 1, "the delay ends if the other replicas do not share it");
 }
 
 static void test_datagrams(void)

@@ -244,6 +244,9 @@ void pbft_app_discard(struct pbft_app *app, u64 seq)
 {
 	if (!app->st)
 		return;
+	/* The window moves without our checkpoint, so delaying that would hold only us back. */
+	if (app->wait.count)
+		app->wait.until = now_ns();
 	if (app->xfer)
 		pbft_xfer_discard(app->xfer, now_ns(), seq);
 	else

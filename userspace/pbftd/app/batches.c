@@ -217,10 +217,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	if (app->xfer && count)
 		pbft_xfer_account_work(app->xfer);
 	app->fetch.wanted = false;
-	/*
-	 * The window has room, so the others are ahead of our disk. Wait for it anyway: if one of them
-	 * fails, the rest may need our CHECKPOINT to move their windows.
-	 */
+	/* Only a module of 0.3.0 delivers a batch now. No checkpoint may be left out, so wait. */
 	if (app->checkpoint_waits) {
 		check_store(app, pbft_store_join(app->st));
 		pbft_app_collect(app, false);
