@@ -79,8 +79,28 @@ static void test_own_file(void)
 	   "a client reports that its fault model differs from the replicas'");
 }
 
+static bool votes_count(void)
+{
+	struct pbft_diagnosis why;
+
+	pbft_diagnosis(&s, &(struct pbft_start){ 0 }, &why);
+	return why.counts;
+}
+
+static void test_behind(void)
+{
+	all_well();
+	s.seen[1].report.h = cpu_to_le64(128);
+	ok(votes_count(), "one peer that claims to be ahead does not make a replica unready");
+	s.seen[2].report.h = cpu_to_le64(128);
+	ok(!votes_count(), "a replica behind its peers' checkpoint is not ready, before it knows that");
+	s.seen[0].report.executed = cpu_to_le64(128);
+	ok(votes_count(), "it is ready when it has reached that checkpoint");
+}
+
 int main(void)
 {
+	test_behind();
 	test_own_file();
 	all_well();
 	ok(replica_reports(NULL, NULL) && client_reports(NULL),

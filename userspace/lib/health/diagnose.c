@@ -255,7 +255,8 @@ static bool reaches_quorum(const struct pbft_health_query *s)
 
 	voters_of(s, &v);
 	for_each_replica(i, reporting(s) & ~OURS(s, unanswered))
-		set |= (~REPORTED(s, i, small_only) >> s->self & 1) << i;
+		if (REPORTED(s, i, h) <= OURS(s, executed))	/* or we do not yet know that we lag */
+			set |= (~REPORTED(s, i, small_only) >> s->self & 1) << i;
 	return pbft_is_quorum(&v, set);
 }
 
