@@ -5,7 +5,8 @@
 . "${0%/*}/../lib.sh"
 
 puts() { "$bin/pbft-bench" -c cluster.conf --keys keys --clients 101 -w put --warmup 0 -n "$1" >bench 2>&1; }
-has_full_window() { at_least "$1" last_exec $(($(field "$1" checkpoint) + 16)); }
+fresh() { rm -f "status.$1" && within 120 test -s "status.$1" && field "$1" "$2"; }
+has_full_window() { at_least 2 last_exec $(($(field 2 h) + 16)) && fresh 0 view >/dev/null; }
 
 # Without journals, only the database is flushed.
 new_cluster Window=16 CheckpointInterval=8 Timeout=60s
@@ -14,13 +15,14 @@ for r in 0 1 2 3; do within 120 grep -q 'cluster version is now' log.$r || bail 
 puts 20 && caught_up
 
 touch hang.0 hang.1
+hung_at=$(fresh 1 last_exec)
 puts 40 &
-check "two replicas whose databases hang fill the window, and still answer" within 120 has_full_window 0
+check "two databases that hang fill the window, and the primary still answers" within 120 has_full_window
 rm hang.0
 check "the requests go on when one disk returns" wait $!
 check "the other replica does not pass a checkpoint that it has not taken" \
-	[ "$(field 1 last_exec)" -le $(($(field 1 checkpoint) + 16)) ]
+	[ "$(field 1 last_exec)" -le $((hung_at + 16)) ]
 rm hang.1
-check "it catches up when its disk returns" within 120 at_least 1 checkpoint "$(field 0 checkpoint)"
+check "it catches up when its disk returns" within 120 at_least 1 last_exec $((hung_at + 40))
 check_is "the primary has stayed" "$(field 2 view)" 0
 done_testing
