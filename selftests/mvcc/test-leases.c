@@ -115,7 +115,8 @@ static u32 ticks_in_a_crowd(u32 version, u32 after)
 	direct_tick(0, 2100 + PBFT_TICK_LEAD);
 	for (; exists(1) || exists(S64_MAX); ticks++)
 		direct_tick(1, 2100 + PBFT_TICK_LEAD);
-	while (mvcc_needs_ticks(direct.st) == PBFT_TICKS_OVERDUE)
+	while (mvcc_needs_ticks(direct.st) == PBFT_TICKS_OVERDUE ||
+	       mvcc_needs_ticks(direct.st) == PBFT_TICKS_BACKLOG)
 		direct_tick(1, 0);
 	if (!exists(id) || direct_records(MVCC_LEASE) != 1 || direct_records(MVCC_ATTACHED))
 		ticks = U32_MAX;

@@ -22,6 +22,8 @@ struct pbft_op;
 #define PBFT_TICKS_OVERDUE	2
 /* Another result: the clock sleeps, and nothing needs it before the first deadline. */
 #define PBFT_TICKS_ASLEEP	3
+/* Like PBFT_TICKS_OVERDUE, but no client waits for the work, so it yields to a state transfer. */
+#define PBFT_TICKS_BACKLOG	4
 /*
  * From cluster version 4 on, the clock sleeps while all deadlines are far away. It counts its phases,
  * of which the odd ones are sleeps. A tick names the phase in the bits above its estimate.

@@ -12,6 +12,7 @@
 
 #define PIN_IDLE	(3 * NSEC_PER_SEC)
 #define PIN_TIME	(60 * NSEC_PER_SEC)
+#define INSTALL_TIME	(10 * NSEC_PER_SEC)	/* a peer sends no request while it installs a state */
 #define HASH_RATE	(64u << 20)
 #define FETCH_RATE	(1u << 20)
 /*
@@ -87,6 +88,7 @@ struct pbft_snapshot *pbft_store_peer_snapshot(struct pbft_store *st, u64 now, u
 		if (s && (s->seq == seq || seq == U64_MAX) &&
 		    pbft_digest_eq(&s->tree.root.digest, root)) {
 			s->asked_at = now;
+			st->serving_until = now + INSTALL_TIME;
 			return s;
 		}
 	}

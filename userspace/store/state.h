@@ -253,6 +253,7 @@ struct pbft_store {
 	u8 *mapped[PBFT_TREE_PAGES];	/* other such pages, in temporary files */
 	struct pbft_patches *patches;	/* fetched changes of pages (changes.h), or NULL */
 	struct pbft_pin pins[PBFT_PINS];
+	u64 serving_until;	/* a peer is taken to be catching up until then */
 	u64 used, limit;	/* bytes of keys and values, and their limit */
 	u64 results;		/* bytes of stored results that count towards @limit too */
 	u64 limit_falls_at;	/* batch at which a lower @limit takes effect; 0: none */

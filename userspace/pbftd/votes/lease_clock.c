@@ -61,7 +61,7 @@ static int has_to_tick(struct pbft_proposal *p, struct lease_clock *c, u64 now)
 		pbft_ticker_begin(t, now, p->backend->timeout, need);
 	}
 	if (now < t->due)
-		return need == PBFT_TICKS_OVERDUE;
+		return need == PBFT_TICKS_OVERDUE || (need == PBFT_TICKS_BACKLOG && now > st->serving_until);
 	t->due = now + PBFT_TICK_PERIOD;
 	if (pbft_ticker_wanted(t, now, need) || was_needed ||
 	    (pbft_ticker_sleeps(t) && now - c->saved_at >= t->timeout)) {

@@ -101,7 +101,7 @@ static int find_work(struct mvcc *m, u64 *deadline)
 	if (err && err != -ENOENT)
 		return err;
 	if (mvcc_is_deleting(m))
-		return PBFT_TICKS_OVERDUE;
+		return *deadline <= m->meta.clock ? PBFT_TICKS_OVERDUE : PBFT_TICKS_BACKLOG;
 	if (*deadline <= m->meta.clock)
 		return mvcc_clock_sleeps(m) ? 1 : PBFT_TICKS_OVERDUE;
 	if (m->meta.compacted > m->meta.released || mvcc_has_history_to_purge(m))
