@@ -93,7 +93,7 @@ bool pbft_app_awaited(const struct pbft_core *c)
 {
 	return max(c->logged.all_replied, c->executed.seq) < c->delivered.seq ||
 	       !list_empty(&c->held_reads) ||
-	       c->delivered.seq - c->executed.seq >= min(pbft_logged_lead(c->cfg.l) / 2, GATHER_MAX);
+	       c->last_committed - c->executed.seq >= min(pbft_logged_lead(c->cfg.l) / 2, GATHER_MAX);
 }
 
 /*

@@ -112,6 +112,15 @@ static void test_checkpoint_times(void)
 			peers_checkpoint(&p, i, seq - 1, 'c');
 		peers_commit(&p, 1, &b);
 		peers_execute(&p, seq, 8);
+		if (seq == 7) {
+			ok(peers_status(&p).last_exec == 6, "a batch waits while two snapshots are outstanding");
+			pbft_checkpointed(p.core, p.now, 4, &app);
+			ok(!peers_execute(&p, seq, 8), "it is delivered when the first has been reported");
+		}
+		if (seq == 9) {
+			pbft_checkpointed(p.core, p.now, 6, &app);
+			peers_execute(&p, seq, 8);
+		}
 	}
 	peers_forget(&p);
 	ok(peers_status(&p).last_exec == 10 &&

@@ -582,6 +582,8 @@ static void test_reply_waits(void)
 		late += outs.after[PBFT_REPLY] < window;
 		for (i = 1; i < PEERS_N && seq % p.cfg.k == 0; i++)
 			peers_checkpoint(&p, i, seq, 's');
+		if (seq == 4)	/* the next batch waits for this report */
+			pbft_checkpointed(p.core, p.now, 2, &(struct pbft_digest){ 0 });
 		collect();
 		window = max(window, outs.record[PBFT_REC_STABLE]);
 	}
