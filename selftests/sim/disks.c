@@ -21,6 +21,8 @@ static const struct slow_case {
 	{ "alternating disks", { .commit = ALL(4 * SEC), .commit_percent = { 7, 100 } }, SEC / 4 },
 	{ "two slow backups", { .commit = { 0, 4 * SEC, 0, 4 * SEC } }, SEC / 4 },
 	{ "a fast majority of backups", { .commit = { 4 * SEC, 4 * SEC } }, SEC / 4 },
+	{ "a fast majority nearby", { .commit = { 6 * SEC, 6 * SEC }, .hop = MS }, SEC / 2 },
+	{ "a slower primary, often", { .commit = { 1900 * MS, SEC, SEC, SEC } }, SEC },
 	{ "a slower primary", { .commit = { 7 * SEC, 4 * SEC, 4 * SEC, 4 * SEC } }, 2 * SEC },
 	{ "a shared disk", { .commit = ALL(2 * SEC), .shared_disk = true }, 3 * SEC },
 	{ "stalling journals",

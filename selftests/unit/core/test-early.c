@@ -21,6 +21,7 @@ static struct {
 	u32 sent[PBFT_TYPE_MAX + 1];
 	/* For each message type: how many records must be durable before it is sent. */
 	u64 after[PBFT_TYPE_MAX + 1];
+	u64 confirm_after;	/* the same for PBFT_OUT_CONFIRM */
 	u32 n_lost;
 	struct pbft_vc_lost lost[PBFT_LOST_MAX];
 	bool vc_valid;
@@ -46,6 +47,8 @@ static void collect(void)
 			outs.record[out.code] = out.after;
 			outs.to[out.code] = out.head.seq;
 			tape_add(&p, &tape, &out);
+		} else if (out.type == PBFT_OUT_CONFIRM) {
+			outs.confirm_after = out.after;
 		} else if (out.type == PBFT_OUT_SEND) {
 			const struct pbft_hdr *h = (const void *)out.buf->data;
 
@@ -591,6 +594,19 @@ static void test_reply_waits(void)
 	end();
 }
 
+static void test_confirm_waits(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+
+	begin(1);
+	pbft_allow_tentative(p.core, true);
+	peers_commit(&p, 1, &b);
+	collect();
+	ok(outs.after[PBFT_COMMIT] && outs.confirm_after >= outs.after[PBFT_COMMIT],
+	   "a tentative batch becomes final only when our own COMMIT is durable");
+	end();
+}
+
 /*
  * When a stable checkpoint advances the log window, our CHECKPOINT message is held until the
  * journal has recorded the new window. An early vote (one sent before it is durable) near the end
@@ -642,5 +658,6 @@ int main(void)
 	test_another_copy();
 	test_later_claim();
 	test_reply_waits();
+	test_confirm_waits();
 	return done_testing();
 }
