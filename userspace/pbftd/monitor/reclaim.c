@@ -16,6 +16,7 @@
 #define CHECK_INTERVAL	NSEC_PER_SEC
 #define STEP		(10 * NSEC_PER_MSEC)
 #define PAUSE		(40 * NSEC_PER_MSEC)
+#define IDLE_PAUSE	(5 * NSEC_PER_MSEC)	/* if no batch has used the last pause */
 /* The state has shrunk if it has lost this part of its largest size, and at least so many bytes. */
 #define SHRUNK_PART	4
 #define SHRUNK_MIN	(4u << 20)
@@ -24,11 +25,11 @@
 
 struct reclaim {
 	u64 next;		/* the LMDB page number at which the next step begins */
-	u64 peak, used;		/* the state's largest size since the last pass, and its last size */
+	u64 peak;		/* the state's largest size since the last pass began */
 	u32 installs;		/* 1 + st->installs when we last looked */
 	bool unasked;		/* a pass is under way because the state has shrunk */
 	u32 checkpoints;	/* so many must still be committed before its first step */
-	u64 committed;
+	u64 committed, seq;	/* the last commit and the last batch that we have seen */
 };
 
 static void report_failure(const char *path, char *why)
@@ -43,7 +44,7 @@ static void report_failure(const char *path, char *why)
 	why[0] = 0;
 }
 
-/* Begin a pass once the state has stopped shrinking. */
+/* Begin a pass if the state has shrunk. During a long purge, its checkpoints keep commits small. */
 static void watch_size(struct reclaim *r, const struct pbft_store *st)
 {
 	/* After a start or a state transfer, only the file tells how large the state has been. */
@@ -51,13 +52,13 @@ static void watch_size(struct reclaim *r, const struct pbft_store *st)
 		r->peak = max(r->peak, pbft_store_allocated(st) / FILE_FACTOR);
 	r->installs = st->installs + 1;
 	r->peak = max(r->peak, st->used);
-	if (st->used >= r->used && r->peak - st->used >= max_t(u64, r->peak / SHRUNK_PART, SHRUNK_MIN)) {
+	if (r->peak - st->used >= max_t(u64, r->peak / SHRUNK_PART, SHRUNK_MIN)) {
 		r->unasked = true;
+		r->next = 0;
 		r->checkpoints = PBFT_RECLAIM_CHECKPOINTS;
 		r->committed = st->committed;
 		r->peak = st->used;
 	}
-	r->used = st->used;
 }
 
 /* An idle cluster would take minutes for the checkpoints that free the pages, so ask for them. */
@@ -86,7 +87,7 @@ static int run(struct pbft_task *t, u64 now)
 		return 0;
 	snprintf(path, sizeof(path), "%s/" PBFT_RECLAIM_FILE, st->opts.dir);
 	asked = !access(path, F_OK);
-	if (!r->unasked)
+	if (!asked)
 		watch_size(r, st);
 	if (!asked && !r->unasked) {
 		r->next = 0;
@@ -95,7 +96,8 @@ static int run(struct pbft_task *t, u64 now)
 	ret = (asked ? pbft_store_commit(st) : awaits_checkpoints(t, r)) ?:
 	      pbft_store_reclaim(st, &r->next, STEP);
 	if (ret > 0) {
-		t->due = now_ns() + PAUSE;
+		t->due = now_ns() + (r->seq == st->head.seq ? IDLE_PAUSE : PAUSE);
+		r->seq = st->head.seq;
 		return 0;
 	}
 	if (ret && ret != -EOPNOTSUPP)
