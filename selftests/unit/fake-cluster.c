@@ -209,7 +209,7 @@ static void send_reply(struct fake *fk, u32 replica,
 	struct fake_replica *r = &fk->r[replica];
 	u32 len = 0;
 
-	if (r->way & (FAKE_SILENT | FAKE_REPLACED) || r->hello_session < r->stray)
+	if (r->way & (FAKE_SILENT | FAKE_REPLACED | FAKE_BUSY) || r->hello_session < r->stray)
 		return;
 	if (r->way & FAKE_GARBAGE)
 		noise(fk, replica);
@@ -425,6 +425,7 @@ static void take_hello(struct fake *fk, u32 replica, const struct pbft_hello *m,
 		return;
 	pbft_wire_header(&ack.hdr, &fk->wire, PBFT_HELLO_ACK, sizeof(ack), replica,
 			 replaced && r->names ? r->names : r->view,
+			 r->way & FAKE_BUSY ? PBFT_HELLO_BUSY :
 			 replaced ? PBFT_HELLO_REPLACED : head->seq);
 	ack.session = m->session;
 	memcpy(msg, &ack, sizeof(ack));

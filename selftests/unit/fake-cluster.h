@@ -34,6 +34,7 @@ enum fake_way {
 	FAKE_REPEATS = 1 << 14,		/* repeats its last datagram in every fake_serve() */
 	FAKE_DROPPED = 1 << 15,		/* has dropped the result from its state */
 	FAKE_SMALL_MTU = 1 << 16,	/* the path loses its replies that have a large result */
+	FAKE_BUSY = 1 << 17,		/* has leased the client's id to another machine */
 };
 
 struct fake_replica {

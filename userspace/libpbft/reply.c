@@ -573,6 +573,17 @@ static bool handle_read_fragment(struct pbft_client *c, const struct pbft_fragme
 }
 
 /*
+ * May a request in flight still complete? A correct replica refuses us even if another machine was
+ * the first only there, and in the crash model one refusal is credible. The remaining replicas may
+ * be down, so wait for them only for TimeoutMax.
+ */
+static bool may_complete(struct pbft_client *c, u64 now)
+{
+	return c->oldest <= c->last_sent_t && pbft_is_quorum(&c->voters, all_replicas(c) & ~c->replaced) &&
+	       still_counts(c, slot_of(c, c->oldest)->first_sent, now);
+}
+
+/*
  * Handle a HELLO-ACK in which a replica reports a newer session of this client. That replica will
  * send no more replies to our session. Act only when f + 1 replicas report this in answer to the
  * same HELLO, so that at least one of them is correct.
@@ -584,7 +595,7 @@ static void on_replaced(struct pbft_client *c, const struct pbft_head *head, u64
 	c->peers[head->sender].known_session = head->view;
 	c->replaced |= BIT_ULL(head->sender);
 	c->busy |= (u64)(head->seq == PBFT_HELLO_BUSY) << head->sender;
-	if (pbft_has_honest(&c->voters, c->replaced))
+	if (pbft_has_honest(&c->voters, c->replaced) && !may_complete(c, now))
 		pbft_client_refused(c, now);
 	else
 		pbft_client_outbid(c);

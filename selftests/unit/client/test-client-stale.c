@@ -398,6 +398,49 @@ static void test_stray_hello(void)
 	finish();
 }
 
+/*
+ * In the crash model, three replicas accept the client, which sends "a". Before they reply, those in
+ * the bitmap @refusing answer a HELLO in this @way.
+ */
+static void refuse_late(u32 refusing, unsigned int way)
+{
+	fake_init(&fk, false, PBFT_MAC_DEFAULT);
+	fk.cluster.cfg.t_max = 100 * SEC;
+	fk.cluster.cfg.crash_only = true;
+	fk.cluster.cfg.read_only = true;
+	open_client();
+	fk.r[3].way = FAKE_SILENT;
+	fake_serve(&fk);
+	only(0, FAKE_SILENT);
+	begin("a");
+	while (!fk.executed)
+		turn();
+	for (u32 i = 0; i < FAKE_N; i++)
+		fk.r[i].way = refusing >> i & 1 ? way : FAKE_SILENT;
+	while (!op.calls && client->replaced != refusing)
+		turn();
+}
+
+/* Another machine has tried the same id at the same time, and was the first only at replica 3. */
+static void test_late_refusal(unsigned int way, const char *name)
+{
+	refuse_late(8, way);
+	for (u32 i = 0; i < 3; i++)
+		fk.r[i].way = 0;
+	ok(done() && !op.err && fk.executed == 1,
+	   "a late %s from outside the client's quorum does not fail its operation", name);
+	finish();
+
+	refuse_late(12, way);
+	ok(op.err == -ESTALE, "%s from so many that no quorum is left fails it at once", name);
+	finish();
+
+	refuse_late(8, way);
+	passed_ms += 101000;
+	ok(done() && op.err == -ESTALE, "one %s fails it if the others stay silent", name);
+	finish();
+}
+
 static void test_close(void)
 {
 	start();
@@ -458,6 +501,8 @@ int main(void)
 	test_slow_refusals();
 	test_begun();
 	test_stray_hello();
+	test_late_refusal(FAKE_BUSY, "BUSY");
+	test_late_refusal(FAKE_REPLACED, "REPLACED");
 	test_close();
 	test_idle();
 	test_move();
