@@ -222,7 +222,10 @@ def etcd() -> list[Test]:
                  final_skips=True),
             *(one(f"etcd-{name}-3.5",
                   f"{run} ETCD=$PBFT_BIN/../etcd-3.5/etcd selftests/etcd/{name}.sh")
-              for name in ("differential", "import"))]
+              for name in ("differential", "import")),
+            *(one(f"etcd-{name}", f"flock {B}/check/fetch.lock scripts/fetch-{name}; "
+                                  f"PBFT_BIN={B}/bin selftests/etcd/{name}.sh")
+              for name in ("vault", "rabbitmq"))]
 
 
 STEPS = [
@@ -298,8 +301,8 @@ STEPS = [
          each(one("prove", "selftests/fuzz/prove.sh")), "", "build", DECODERS),
     Step("model", ALL, "the model of the view change",
          each(one("model", "selftests/model/run.sh")), "", "model", "selftests/(model/|tap)"),
-    Step("etcd", ALL, "pbft-etcd with Kubernetes, Patroni and etcd's own tests", etcd, "userspace",
-         "units etcd", CODE + "|Documentation/(develop|operate)/etcd"),
+    Step("etcd", ALL, "pbft-etcd with Kubernetes, Patroni, Vault, RabbitMQ and etcd's tests", etcd,
+         "userspace", "units etcd", CODE + "|Documentation/(develop|operate)/etcd"),
     Step("containers", ALL, "the image, its size, and the Kubernetes manifest",
          each(one("containers", f"flock {B}/check/fetch.lock scripts/fetch-kubernetes; "
                                 f"PBFT_BIN={B}/bin selftests/containers/kubernetes.sh")),
