@@ -86,8 +86,12 @@ static void __attribute__((constructor)) attach(void)
 	if (map == MAP_FAILED)
 		abort();
 	close(fd);
-	/* Inject no faults into child processes, such as the daemon's external service. */
-	unsetenv("LD_PRELOAD");
+	/*
+	 * Inject no faults into child processes, such as the daemon's external service. Only
+	 * pbftctl join --run passes this library on, because it becomes the daemon.
+	 */
+	if (strcmp(program_invocation_short_name, "pbftctl"))
+		unsetenv("LD_PRELOAD");
 	pthread_atfork(NULL, NULL, detach);
 	signal(SIGSEGV, on_crash);
 	signal(SIGABRT, on_crash);

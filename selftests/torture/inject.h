@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
-#define HOSTS		32	/* size of loss[], indexed by the x of 127.0.0.x */
+#define HOSTS		128	/* size of loss[], indexed by the x of 127.0.0.x */
 
 #define REAL(function) ({						\
 	static typeof(function) *real;					\

@@ -235,7 +235,8 @@ def test_agreed_time():
 
 def test_plans():
     ok(all(plan.make(seed) == plan.make(seed) for seed in range(20)), "a seed determines its plan")
-    runs = [{*p.features, *(name for e in p.episodes for name in (*e.faults, e.action) if name)}
+    runs = [{*p.features, *p.events,
+             *(name for e in p.episodes for name in (*e.faults, e.action) if name)}
             for p in map(plan.make, range(1000))]
     ok(all(map(plan.compatible, runs)), "no plan combines conflicting features")
     ok(not plan.uncovered_pairs(runs)[0], "plans reach every compatible pair")

@@ -148,7 +148,12 @@ def run_seeds(options: argparse.Namespace, seeds: range) -> bool:
             skipped = []
         else:
             print(f"# the git history lacks {OLD_RELEASE}: its seeds use current replicas")
-    for release in sorted({made.release for made in map(plan.make, seeds) if "upgrade" in made}):
+    plans = list(map(plan.make, seeds))
+    if options.kernel or not shutil.which("etcd"):
+        print("# etcd is not available here: the events import and upgrade are left out")
+        skipped.append("import")
+    for release in sorted({made.release for made in plans if "upgrade" in made}
+                          | {plan.LAST_RELEASE for made in plans if "upgrade" in made.events}):
         if options.kernel or not build_release(release):
             print(f"# release {release} is not available here: no seed upgrades from it")
             skipped.append("upgrade")

@@ -15,7 +15,8 @@ from .common import PROGRAMS, VERSIONS, Failure
 from .damage import damage  # noqa: F401
 from .jobs import Jobs
 from .machine import Machine
-from .maintenance import EXIT_TIMEOUT, hand_over, rolling_restart, snapshot  # noqa: F401
+from .maintenance import EXIT_TIMEOUT, await_ready, rolling_restart
+from .maintenance import hand_over, snapshot  # noqa: F401
 from .monitor import Monitor
 from .plan import INIT
 from .transfer import transfer  # noqa: F401
@@ -129,6 +130,10 @@ def await_replacement(monitor: Monitor, unreachable: set[Machine], impaired: set
         monitor.progress(10)
 
 
+def new_epoch(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    change(monitor, lambda _: ["rekey"])
+
+
 def membership(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     kind = rng.choice(("replace", "replace", "grow", "rekey", "set", "client"))
     count = len(monitor.cluster.plan.weights)
@@ -160,10 +165,10 @@ def membership(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> 
         number = rng.randrange(1000, 10**6)
         add_client(monitor, number, f"keys/{number}.key")
     else:
-        change(monitor, lambda _: ["rekey"])
+        new_epoch(monitor, rng, impaired)
 
 
-def _stop(monitor: Monitor, machine: Machine, rng: random.Random) -> None:
+def stop(monitor: Monitor, machine: Machine, rng: random.Random) -> None:
     if rng.random() < 0.5:
         machine.terminate()
         monitor.wait(f"{machine} to exit after SIGTERM", machine.has_exited)
@@ -182,7 +187,7 @@ def local_options(monitor: Monitor, rng: random.Random, impaired: set[Machine]) 
         cluster.choose_options(machine, rng)
         if machine in impaired or machine.retired:
             continue
-        _stop(monitor, machine, rng)
+        stop(monitor, machine, rng)
         if rng.random() < 0.5:
             machine.programs = PROGRAMS
         monitor.log(f"{machine} restarts with {' '.join(machine.options)}")
@@ -201,7 +206,7 @@ def migration(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> N
         machine.migrates = True
         if machine in impaired:
             continue
-        _stop(monitor, machine, rng)
+        stop(monitor, machine, rng)
         machine.programs = PROGRAMS
         monitor.log(f"{machine} restarts with --migrate")
         machine.start()
@@ -219,13 +224,15 @@ def migration(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> N
 
 def upgrade(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     """Upgrade one machine after the other. A killed one is upgraded when it returns."""
-    for machine in rng.sample(monitor.cluster.machines, len(monitor.cluster.machines)):
+    voters = monitor.members().voters
+    for machine in rng.sample(voters, len(voters)):
         machine.programs = PROGRAMS
         if machine in impaired:
             continue
-        _stop(monitor, machine, rng)
+        stop(monitor, machine, rng)
         monitor.log(f"{machine} is upgraded")
         machine.start()
+        await_ready(monitor, machine, impaired)
         monitor.progress(8)
 
 
@@ -233,7 +240,7 @@ def await_version(monitor: Monitor) -> None:
     version = re.findall(r"#define PBFT_CLUSTER_VERSION_MAX (\d+)", VERSIONS.read_text("ascii"))[0]
     monitor.wait(f"cluster version {version}", lambda: any(
         f"the cluster version is now {version}" in machine.log.read_text(errors="replace")
-        for machine in monitor.cluster.machines), 0.2)
+        for machine in monitor.cluster.machines if machine not in monitor.cluster.ended), 0.2)
 
 
 def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
@@ -307,7 +314,7 @@ def cut_off(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> Non
         if rng.random() < 0.7:
             rolling_restart(monitor, rng, impaired)
         else:
-            change(monitor, lambda _: ["rekey"])
+            new_epoch(monitor, rng, impaired)
         network.cut = 0
         monitor.wait(f"{key} to end", lambda: process.poll() is not None)
     monitor.log(f"{key} is connected again: {process.communicate()[1].strip() or 'done'}")

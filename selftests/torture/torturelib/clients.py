@@ -15,7 +15,7 @@ from typing import Optional, Protocol
 
 import pbft
 
-from .cluster import CONF
+from .cluster import ADMIN_CLIENT, CONF
 from .common import LIBRARY, PROGRAMS, Failure
 
 TIMEOUT = 60            # seconds for one operation
@@ -93,6 +93,11 @@ class RegisteredClient:
     def delete(self, key: str) -> bool:
         with self._answered():
             return bool(self.pbft.delete(key))
+
+
+def operator() -> pbft.Client:
+    """Open a client with the key of pbftctl, for operations that must not time out."""
+    return RegisteredClient(ADMIN_CLIENT, ADMIN_CLIENT, logged=False, timeout=600).pbft
 
 
 def encode_string(data: bytes) -> bytes:

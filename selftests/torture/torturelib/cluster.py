@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from .common import BUILD, HELPERS, PORT, PROGRAMS, Failure
+from .common import HELPERS, PORT, PROGRAMS, Failure, release_programs
 from .machine import Machine
 from .network import Network
 from .plan import INIT, Plan
@@ -57,12 +57,13 @@ class Cluster:
         voters = len(plan.weights)
         self.machines = [Machine(i, plan.random(f"machine {i}"))
                          for i in range(voters + ("administrators" in plan and INIT not in plan))]
+        self.ended: set[Machine] = set()        # the machines of clusters before a restore
         self.network = Network(self.machines)
         self.mixed = "old-release" in plan and old_release is not None
         if self.mixed and old_release:
             for machine in rng.sample(self.machines[:voters], rng.randrange(1, voters)):
                 machine.programs = old_release
-        self._released = BUILD / f"release-{plan.release}/build/bin"
+        self._released = release_programs(plan.release)
         self.upgrades = "upgrade" in plan and not kernel and self._released.exists()
         if kernel:
             for machine in rng.sample(self.machines, rng.randint(voters - 1, len(self.machines))):
@@ -93,6 +94,10 @@ class Cluster:
             machine.programs = programs
             machine.join(self.bundle(machine))
         Path("keys").mkdir()
+        self._share_client_key()
+
+    @staticmethod
+    def _share_client_key() -> None:
         for client in range(ADMIN_CLIENT, JOB_CLIENT):
             shutil.copy(BUNDLES / "client.key", f"keys/client-{client}.key")
 
@@ -112,15 +117,19 @@ class Cluster:
         for machine in self.machines:
             machine.injector.clock_offset = offset
 
-    def restore(self, snapshot: str) -> None:
+    def restore(self, snapshot: str, programs: Path, from_etcd: bool) -> None:
         """End this cluster, and start one of new machines from the snapshot, as backup.rst says."""
         old = self.members.voters
         for machine in self.machines:
             machine.retire()
+        self.ended.update(self.machines)
         voters = [self.new_machine(like=machine) for machine in old]
         shutil.rmtree(BUNDLES)
-        self._init(voters, PROGRAMS, "--from", snapshot)
+        self._init(voters, programs, "--from", snapshot)
+        if from_etcd:       # its snapshot has no clients that could keep their keys
+            self._share_client_key()
         for machine in voters:
+            machine.programs = programs
             machine.join(self.bundle(machine), "--restore", snapshot)
             machine.start()
         self.members = Members(1, self.members.faults, voters, [], dict.fromkeys(voters, 1))

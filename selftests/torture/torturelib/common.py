@@ -22,6 +22,11 @@ class Failure(Exception):
     """The cluster has violated one of its guarantees."""
 
 
+def release_programs(commit: str) -> Path:
+    """Return the directory in which torture.py builds the programs of an earlier release."""
+    return BUILD / f"release-{commit}/build/bin"
+
+
 def python_files() -> list[str]:
     """List this interpreter and its loaded modules, to be copied into the VM, which has none."""
     files = [f"{os.path.realpath(sys.executable)}:{os.path.realpath(sys.executable)}"]

@@ -16,7 +16,7 @@ os.environ.update(GRPC_ENABLE_FORK_SUPPORT="0", GRPC_VERBOSITY="NONE")
 import grpc                                                         # noqa: E402
 from etcd3.etcdrpc import rpc_pb2 as pb, rpc_pb2_grpc as stubs      # noqa: E402
 
-__all__ = ["EtcdClient", "Gateway", "event_of", "grpc", "pb", "record_of", "translate",
+__all__ = ["EtcdClient", "Gateway", "event_of", "grpc", "pb", "record_of", "stubs", "translate",
            "translate_for_stream"]
 
 ENDPOINT = "127.0.0.1:2379"
@@ -80,9 +80,9 @@ def event_of(e: Any) -> pbft.Event:
 
 
 class EtcdClient:
-    def __init__(self) -> None:
+    def __init__(self, endpoint: str = ENDPOINT) -> None:
         self.channel = grpc.insecure_channel(
-            ENDPOINT, [(f"grpc.{name}", value) for name, value in OPTIONS.items()])
+            endpoint, [(f"grpc.{name}", value) for name, value in OPTIONS.items()])
         self.kv, self.watch = stubs.KVStub(self.channel), stubs.WatchStub(self.channel)
 
     def call(self, method: str, request: Any) -> Any:

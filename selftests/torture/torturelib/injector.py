@@ -18,7 +18,7 @@ class Injector(ctypes.Structure):
     path: str       # the value of TORTURE_CONTROL for a process that is to obey it
     _fields_ = [*((name, ctypes.c_int64) for name in (
         "seed", "clock_offset", "disk_errno", "disk_rate", "alloc_rate", "stale_rate",
-        "injected", "cut", *DELAYS, "delayed")), ("loss", ctypes.c_int64 * 32)]
+        "injected", "cut", *DELAYS, "delayed")), ("loss", ctypes.c_int64 * 128)]
 
     def delay(self, **fields: int) -> None:
         """Set these fields of DELAYS, and clear the others."""

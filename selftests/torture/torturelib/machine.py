@@ -6,6 +6,7 @@ import random
 import shlex
 import shutil
 import signal
+import socket
 import subprocess
 import time
 from pathlib import Path
@@ -15,6 +16,8 @@ from . import injector
 from .common import FIRST_MACHINE_HOST, HELPERS, PORT, PROGRAMS, Failure
 
 RESTART_DELAY = 0.3
+METRICS_PORT = 9100
+PROBE_SECONDS = 10
 
 
 class Machine:
@@ -54,37 +57,43 @@ class Machine:
         return self._process is not None
 
     def join(self, bundle: Path, *options: str) -> None:
-        """Install the bundle in a directory of the machine's own, in place of all earlier files."""
+        """Give the machine this bundle, in place of all earlier files. It joins when it starts."""
         shutil.rmtree(self.name, ignore_errors=True)
-        self._join_with = [str(shutil.copy(bundle, f"{self}.bundle")), *options]
-        self._join()
+        self._join_with = ["join", str(shutil.copy(bundle, f"{self}.bundle")), *options,
+                           "--dir", self.name, "--name", self.name]
+        self._command = []
+        self.conf, self.key, self.db, self.journal = (
+            Path(self.name, self.name + end) for end in (".conf", ".key", "/db", "/journal"))
 
     def _join(self) -> None:
-        done = self._pbftctl("join", *self._join_with, "--dir", self.name, "--name", self.name,
-                             *([] if self.in_kernel else ["--userspace"]))
+        done = self._pbftctl(*self._join_with, *([] if self.in_kernel else ["--userspace"]))
         if done.returncode:
             raise Failure(f"{self} cannot join: {done.stderr.decode(errors='replace').strip()}")
         self._command = shlex.split(done.stdout.decode())[1:]
-        self.conf, self.key, self.db, self.journal = (
-            Path(self._command[self._command.index(option) + 1])
-            for option in ("-c", "-k", "--db", "--journal"))
 
-    def _arguments(self, genesis: bool) -> list[str]:
-        return self._command or [*(["-i", self.name] if self.in_kernel else ["--userspace"]),
-                                 "-c", str(self.conf), "-k", str(self.key), "--db", str(self.db),
-                                 "--journal", str(self.journal), "--journal-size", "16M",
-                                 *(["--genesis"] if genesis else [])]
+    def _command_line(self, genesis: bool) -> list[str]:
+        daemon = str(HELPERS / self.forger if self.forger else self.programs / "pbftd")
+        if not self._join_with:
+            return [daemon, *(["-i", self.name] if self.in_kernel else ["--userspace"]),
+                    "-c", str(self.conf), "-k", str(self.key), "--db", str(self.db),
+                    "--journal", str(self.journal), "--journal-size", "16M",
+                    *(["--genesis"] if genesis else [])]
+        current = self.programs == PROGRAMS
+        if current and not self.in_kernel and not self.forger:
+            return [str(PROGRAMS / "pbftctl"), *self._join_with, "--run", "--"]
+        # A tool for configuration management joins at each start.
+        if not self._command or (current and self._rng.random() < 0.5):
+            self._join()
+        return [daemon, *self._command]
 
     def start(self, genesis: bool = False) -> None:
         if self.retired:
             return
-        # A container's entry point, or a tool for configuration management, joins at each start.
-        if self._join_with and self.programs == PROGRAMS and self._rng.random() < 0.5:
-            self._join()
         self.starts += 1
         self.injector.seed = self._rng.getrandbits(63)
-        self.spawn([str(HELPERS / self.forger if self.forger else self.programs / "pbftd"),
-                    *self._arguments(genesis), *self.options,
+        probes = ["--metrics", f"{self.address}:{METRICS_PORT}"]
+        self.spawn([*self._command_line(genesis), *self.options,
+                    *(probes if self.programs == PROGRAMS else []),
                     *(["--migrate"] if self.migrates else [])],
                    LD_PRELOAD=str(HELPERS / "torture-inject.so"),
                    TORTURE_CONTROL=self.injector.path)
@@ -166,6 +175,20 @@ class Machine:
         """Return what pbftctl show reports, or nothing if the replica does not answer."""
         done = self._pbftctl("show", self.name if self.in_kernel else f"./{self.db}", "--json")
         return {} if done.returncode else dict(json.loads(done.stdout)[0])
+
+    def why_not_ready(self) -> str:
+        """Ask /readyz. Return nothing if the replica is ready, and otherwise the reason."""
+        try:
+            with socket.socket() as probe:
+                probe.settimeout(PROBE_SECONDS)
+                probe.connect((self.address, METRICS_PORT))
+                probe.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
+                head, _, body = probe.makefile("rb").read().partition(b"\r\n\r\n")
+        except OSError as error:
+            return str(error)
+        if head.split()[1:2] == [b"200"]:
+            return ""
+        return body.decode(errors="replace").strip() or "no answer"
 
     def _pbftctl(self, *arguments: str) -> "subprocess.CompletedProcess[bytes]":
         return subprocess.run([str(self.programs / "pbftctl"), *arguments], capture_output=True,

@@ -5,6 +5,7 @@ import random
 import re
 import shutil
 import subprocess
+import time
 from pathlib import Path
 
 from .cluster import CONF, output_of
@@ -13,20 +14,20 @@ from .machine import Machine
 from .monitor import Monitor
 
 EXIT_TIMEOUT = 3    # pbftctl's exit status after a timeout
+READY_SECONDS = 10  # for how long a rollout waits while a fault may keep a voter from being ready
 
 
 def _name(machine: Machine) -> str:
     return machine.name if machine.in_kernel else f"./{machine.db}"
 
 
-def _restart(monitor: Monitor, machine: Machine) -> None:
+def _shut_down(monitor: Monitor, machine: Machine) -> None:
     monitor.log(f"{machine} is restarted in good order")
     machine.terminate()
     monitor.wait(f"{machine} to exit after SIGTERM", machine.has_exited)
     if machine.in_kernel:
         monitor.run_pbftctl("down", machine.name)
     machine.kill()
-    machine.start()
 
 
 def hand_over(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
@@ -41,21 +42,51 @@ def hand_over(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> N
             _, text = monitor.run_pbftctl("step-down", _name(machine))
             monitor.log(f"{machine} steps down: {text}")
         else:
-            _restart(monitor, machine)
+            _shut_down(monitor, machine)
+            machine.start()
         monitor.progress(3)
 
 
+def _is_disturbed(monitor: Monitor, impaired: set[Machine]) -> bool:
+    return bool(impaired) or monitor.cluster.network.is_lossy()
+
+
+def await_ready(monitor: Monitor, machine: Machine, impaired: set[Machine]) -> bool:
+    """Wait for a voter's /readyz. Return False if a fault keeps it from becoming ready."""
+    began, reason = time.monotonic(), ""
+
+    def is_decided() -> bool:
+        nonlocal reason
+        earlier, reason = reason, machine.why_not_ready()
+        if reason != earlier:
+            monitor.log(f"/readyz of {machine}: {reason or 'ready'}")
+        if not reason or time.monotonic() < began + READY_SECONDS:
+            return not reason
+        # With ReplaceAfter, the standby may have taken its place.
+        return _is_disturbed(monitor, impaired) or machine not in monitor.members().voters
+
+    monitor.wait(f"/readyz of {machine}", is_decided)
+    return not reason
+
+
 def rolling_restart(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
-    """Restart each voter as setup.rst says, and continue as soon as it has caught up."""
+    """Restart each voter as soon as the last is ready, as Kubernetes does."""
     for machine in monitor.members().voters:
         if machine in impaired:
             continue
-        _restart(monitor, machine)
-        # A faulty voter may keep this one from catching up, or the cluster may replace it.
-        monitor.run_pbftctl("wait", _name(machine), "--active", "--voting", "--synced",
-                            "--timeout", "10")
-        if impaired:
-            monitor.progress(3)
+        _shut_down(monitor, machine)
+        if not monitor.cluster.mixed and not _is_disturbed(monitor, impaired):
+            monitor.progress(2)     # the others were ready, so they must serve without this one
+        machine.start()
+        if monitor.cluster.mixed:
+            # The old release has no probes.
+            monitor.run_pbftctl("wait", _name(machine), "--active", "--voting", "--synced",
+                                "--timeout", str(READY_SECONDS))
+            if impaired:
+                monitor.progress(3)
+        elif not await_ready(monitor, machine, impaired):
+            monitor.log(f"the rolling restart ends at {machine}")
+            return
 
 
 def _check_restore(snapshot_id: str) -> None:

@@ -21,16 +21,15 @@ class Monitor:
         self.digests = Digests()
         self.patience = patience
         self._checks = 0
-        self._ended: set[int] = set()       # the hosts of clusters before a restore
 
     def log(self, text: str) -> None:
         with open("events.log", "a", encoding="utf-8") as file:
             print(f"{time.monotonic():.3f} checkpoint {self.digests.latest}: {text}", file=file)
 
     def check(self) -> None:
-        machines = {machine.host: machine for machine in self.cluster.machines}
+        machines = {m.host: m for m in self.cluster.machines if m not in self.cluster.ended}
         for host, epoch, seq, digest, state in self.cluster.network.checkpoints():
-            if host in machines and not machines[host].byzantine and host not in self._ended:
+            if host in machines and not machines[host].byzantine:
                 self.digests.add(machines[host].name, epoch, seq, digest, state)
         for machine in self.cluster.machines:
             machine.supervise()
@@ -42,9 +41,9 @@ class Monitor:
                 raise Failure(f"{workload.name}: {workload.failure}") from workload.failure
 
     def forget_checkpoints(self) -> None:
-        """Call this for a restored cluster, which counts its epochs and batches anew."""
+        """Call this for a cluster that will repeat the numbers of its epochs and batches."""
+        self.check()
         self.digests = Digests()
-        self._ended = {machine.host for machine in self.cluster.machines if machine.retired}
 
     def sleep(self, seconds: float) -> None:
         for _ in range(round(seconds / TICK)):

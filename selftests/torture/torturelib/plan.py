@@ -31,7 +31,9 @@ INIT = "init"
 DEFAULTS = {"mvcc", "byzantine", "read-only", "encrypt", "state-format-2", "administrators",
             "shared-key"}
 # The probabilities of the features that only such a cluster has. "roles" includes long keys.
-INIT_OPTIONS = {"roles": 0.7, "upgrade": 0.4, "large-deletion": 0.4, "restore": 0.4}
+INIT_OPTIONS = {"roles": 0.7, "upgrade": 0.4, "large-deletion": 0.4, "lifecycle": 0.4}
+# With "lifecycle", a sequence of these events follows the episodes. Each may occur several times.
+EVENTS = ("restore", "import", "replacement", "new-epoch", "cold-copy", "upgrade")
 # In a last episode of this action, a replica catches up while a peer lies about the changes.
 LYING_PEER = "lying-peer"
 # In a last episode of this action, a client uses a record that is damaged on one replica.
@@ -39,13 +41,13 @@ DAMAGE = "damage"
 # In an episode of this action, clients read megabytes over a distance, beside a lying replica if
 # the fault model has one. It is costly, so it replaces another episode.
 TRANSFER, DISTANCE = "transfer", "distance"
-FEATURES = (INIT, *SERVICES, *MODELS, *OPTIONS, *INIT_OPTIONS, *FAULTS, *ACTIONS, EVIL,
-            LYING_PEER, DAMAGE, TRANSFER, DISTANCE)
+FEATURES = tuple(dict.fromkeys((INIT, *SERVICES, *MODELS, *OPTIONS, *INIT_OPTIONS, *EVENTS, *FAULTS,
+                                *ACTIONS, EVIL, LYING_PEER, DAMAGE, TRANSFER, DISTANCE)))
 
 REQUIRES = {"replace-after": "administrators", "membership": "administrators", "cut-off": INIT,
             "invite": INIT, "all-clocks": INIT, LYING_PEER: "state-format-2",
             TRANSFER: "mvcc", DISTANCE: "mvcc", DAMAGE: INIT,
-            **dict.fromkeys(INIT_OPTIONS, INIT)}
+            **dict.fromkeys((*INIT_OPTIONS, *EVENTS), INIT)}
 CONFLICTS = (
     SERVICES, MODELS,
     ("crash", "wrong-results"), ("crash", EVIL), ("crash", LYING_PEER),
@@ -64,6 +66,8 @@ CONFLICTS = (
 EPISODES = 3
 # Seeds with the feature "upgrade" begin with one of these releases, if torture.py could build it.
 UPGRADED = ("a8125e34", "e3f5b443", "64ce2b9e")
+# The event "upgrade" begins with an import by this release, because a cluster cannot be downgraded.
+LAST_RELEASE = UPGRADED[-1]
 
 
 @dataclass(frozen=True)
@@ -83,13 +87,14 @@ class Plan:
     features: frozenset[str]
     weights: tuple[int, ...]
     episodes: tuple[Episode, ...]
+    events: tuple[str, ...] = ()
 
     def __contains__(self, feature: str) -> bool:
         return feature in self.features
 
     def __str__(self) -> str:
-        return (" ".join(name for name in FEATURES if name in self) + "; "
-                + ", ".join(map(str, self.episodes)))
+        return "; ".join(filter(None, (" ".join(name for name in FEATURES if name in self),
+                                       ", ".join(map(str, self.episodes)), ", ".join(self.events))))
 
     @property
     def release(self) -> str:
@@ -156,6 +161,10 @@ def _add_transfer(rng: random.Random, features: set[str], episodes: list[Episode
         episodes.append(Episode(faults, TRANSFER, rng.getrandbits(32)))
 
 
+def _events(rng: random.Random) -> tuple[str, ...]:
+    return tuple(rng.choices(EVENTS, k=rng.randint(2, 6)))
+
+
 def make(seed: int) -> Plan:
     rng = random.Random(seed)
     features = _features(rng, init=seed % 2 == 0)
@@ -180,4 +189,5 @@ def make(seed: int) -> Plan:
         episodes.append(Episode((), LYING_PEER, rng.getrandbits(32)))
     if INIT in features and rng.random() < 0.5:
         episodes.append(Episode((), DAMAGE, rng.getrandbits(32)))
-    return Plan(seed, frozenset(features), weights, tuple(episodes))
+    events = _events(random.Random(f"{seed} procedures")) if "lifecycle" in features else ()
+    return Plan(seed, frozenset(features), weights, tuple(episodes), events)

@@ -1,19 +1,22 @@
 # SPDX-License-Identifier: GPL-2.0
 """Runs one seed in the current directory, as the only user of its network namespace."""
+import contextlib
 import json
+import random
+import shutil
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Optional
 
-from . import actions, coordination, faults, maintenance, tenant, workloads
+from . import actions, coordination, faults, lifecycle, tenant, workloads
 from .checkers import History
-from .clients import RegisteredClient
 from .cluster import ADMIN_CLIENT, FAULTY_CLIENT, JOB_CLIENT, TENANT_CLIENT, Cluster
-from .common import HELPERS, Failure
+from .common import HELPERS, PROGRAMS, Failure, release_programs
 from .expiry import Expiry
 from .jobs import Jobs
 from .monitor import Monitor
 from .pipeline import Pipeline
-from .plan import EVIL, INIT, Episode, Plan
+from .plan import EVIL, INIT, LAST_RELEASE, Episode, Plan
 
 
 class Run:
@@ -54,7 +57,8 @@ class Run:
         if "packing" in self.plan:
             self._add(Pipeline(ADMIN_CLIENT + 5, self.plan))
         if cluster.upgrades:
-            self._upgrade()
+            monitor.settle()
+            self._upgrade(self.plan.random("upgrade"))
         if INIT in self.plan:
             self._add(Jobs(self.plan))
         if "roles" in self.plan or "large-deletion" in self.plan:
@@ -77,9 +81,7 @@ class Run:
             workload.interval *= self._slowdown
             workload.start()
 
-    def _upgrade(self) -> None:
-        rng = self.plan.random("upgrade")
-        self.monitor.settle()
+    def _upgrade(self, rng: random.Random) -> None:
         fault = rng.choice(((), ("kill",), ("loss",)))
         faults.run(Episode(fault, "upgrade", rng.getrandbits(32)), self.monitor)
         actions.await_version(self.monitor)
@@ -126,33 +128,38 @@ class Run:
         monitor.check()
         self.history.check(Path("history"))
 
-    def _go_on_from_snapshot(self) -> None:
-        """Restore a snapshot on new machines. The history and the records continue there."""
-        monitor, rng = self.monitor, self.plan.random("restore")
-        source = rng.choice([m for m in monitor.members().voters if not m.byzantine])
-        monitor.settle()
-        maintenance.save(monitor, source, "backup")
+    @contextlib.contextmanager
+    def _clients_stopped(self) -> Iterator[None]:
+        """End the workloads. Afterwards new ones continue the history and the records."""
+        monitor = self.monitor
+        self.finish()
         records = next(w for w in monitor.workloads if isinstance(w, workloads.Records))
         monitor.workloads.clear()
-        for _ in range(rng.choice((1, 2))):
-            before = self._new_revision()
-            monitor.log(f"the snapshot of {source} is restored after revision {before}")
-            self.cluster.restore("backup")
-            monitor.forget_checkpoints()
-            if (after := self._new_revision()) <= before:
-                raise Failure(f"a restore has turned revision {before} into {after}")
+        yield
         clients = workloads.create(self.plan, self.history)
         next(w for w in clients if isinstance(w, workloads.Records)).continue_from(records)
         self._add(*clients, Expiry(self.cluster, monitor.log).after_restore())
         monitor.settle()
-        faults.run(Episode(("kill",), "invite", rng.getrandbits(32)), monitor)
-        self.finish()
 
-    def _new_revision(self) -> int:
-        self.monitor.members()
-        with RegisteredClient(ADMIN_CLIENT, ADMIN_CLIENT, logged=False, timeout=600).pbft as client:
-            client.put("revision", b"")
-            return int(client.revision())
+    def _perform(self, event: str, rng: random.Random) -> bool:
+        """Perform one of plan.EVENTS. Return False if a program that it needs is missing."""
+        monitor = self.monitor
+        monitor.log(f"event {event}")
+        if event in ("replacement", "new-epoch"):
+            action = "invite" if event == "replacement" else event
+            faults.run(Episode(rng.choice(((), ("kill",))), action, rng.getrandbits(32)), monitor)
+        elif event in ("restore", "cold-copy"):
+            with self._clients_stopped():
+                (lifecycle.restore if event == "restore" else lifecycle.cold_copy)(monitor, rng)
+        else:
+            programs = release_programs(LAST_RELEASE) if event == "upgrade" else PROGRAMS
+            if self._kernel or not shutil.which("etcd") or not programs.exists():
+                return False
+            with self._clients_stopped():
+                lifecycle.import_from_etcd(monitor, programs)
+            if event == "upgrade":
+                self._upgrade(rng)
+        return True
 
     def execute(self) -> set[str]:
         """Return the features that were exercised, or raise Failure."""
@@ -166,9 +173,10 @@ class Run:
             for episode in self.plan.episodes:
                 self._prepare(episode)
                 exercised |= faults.run(episode, self.monitor)
+            for number, event in enumerate(self.plan.events):
+                if self._perform(event, self.plan.random(f"event {number}")):
+                    exercised.add(event)
             self.finish()
-            if "restore" in self.plan:
-                self._go_on_from_snapshot()
         except Failure as failure:
             self._save_evidence(failure)
             raise
