@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""Draw the README's chart from the page that `make bench-machines` writes.
+"""Draw the README's chart from the page that `make bench-machines` writes, or the published one.
 
 usage: chart.py machines.md machines.svg
 """
@@ -15,7 +15,7 @@ ROWS = {"`put`": "write", "`get`, repeated": "repeated read", "`get` of a new ke
 
 def paths(page: str, row: str) -> tuple[str, str]:
     """Return the column "path" of a row: the module's figure, and that of userspace."""
-    found = re.search(rf"^\| {re.escape(row)} \| ([\d.]+), ([\d.]+) \|", page, re.M)
+    found = re.search(rf"^\| {re.escape(row)} \| ([\d.]+)(?:,| \|) ([\d.]+) \|", page, re.M)
     if not found:
         sys.exit(f"chart.py: the page has no row {row}")
     return found[1], found[2]
