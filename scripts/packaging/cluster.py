@@ -91,10 +91,9 @@ class Machine:
 
 
 def quick_start(start: str) -> list[str]:
-    """The commands of the manual's quick start that begin with this text."""
-    page = (TOP / "Documentation/start/install.rst").read_text()
-    section = page[page.index("Quick start\n="):].split("\n===", 2)[1]
-    return re.findall(rf"(?m)^    ({start}.*)$", section)
+    """The commands of install.rst that begin with this text, as they reach the first machine."""
+    page = (TOP / "Documentation/start/install.rst").read_text().replace("$m", "m1")
+    return re.findall(rf"(?m)^    \$ (?:.*ssh \w+ )?({start}[^;\n]*)", page)
 
 
 class Test:

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # A kube-apiserver with objects, events and a running watch moves from etcd to a cluster and back, by
 # the commands of Documentation/operate/etcd-migration.rst. OBJECTS sets the number of objects.
+# This test has one machine, and runs only the commands that move data. ../recipes/etcd.sh runs all.
 # shellcheck disable=SC2317,SC2119,SC2034 # called by name; no options; variables of the page
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
@@ -14,16 +15,16 @@
 # shellcheck source=selftests/etcd/lib-kubernetes.sh
 . "$USER_TEST/selftests/etcd/lib-kubernetes.sh"
 
-# page PATTERN [TEXT]: run the page's commands that match, with TEXT appended
+# page PATTERN: run the page's commands that match
 page()
 {
 	commands_of operate/etcd-migration.rst | grep -e "$1" >commands || bail "the page lacks $1"
 	while IFS= read -r line <&3; do
-		line="$line ${2-}"
 		typed || bail "$line: $(cat messages)"
 	done 3<commands
 }
 
+ssh() { shift && "$@"; }
 k() { kubectl -n demo "$@"; }
 create()
 {
@@ -36,7 +37,7 @@ listing() { k get "$1" -o "jsonpath={range .items[*]}{.metadata.name} $2{'\n'}{e
 contents() { listing configmaps,events "{.metadata.uid} {.data.text}${1-}"; }
 versions() { listing configmaps '{.metadata.resourceVersion}'; }
 is_reflected() { versions | cmp -s - reflected; }
-is_copied() { page count && grep -qx complete messages; }
+is_copied() { page 'echo complete' && grep -qx complete messages; }
 end() { kill -9 "$1" && within 60 gone "$1"; }
 serve() { endpoint=$1 && start_apiserver --event-ttl=1h; }
 now() { date +%s%3N; }
@@ -47,7 +48,7 @@ PATH=$bin/../etcd-3.5:$PATH
 skip_without etcd etcdutl
 text=$(head -c 1500 /dev/urandom | base64 -w 0) objects=${OBJECTS:-200}
 start_etcd
-ETCD=$etcd GATEWAY=127.0.1.1:$port
+ETCD=$etcd GATEWAY=127.0.1.1:$port DATA=etcd.new TLS='' DEST_TLS=''
 serve "$ETCD"
 { k create namespace demo >/dev/null && configmaps 1 "$objects" &&
 	create Event 1 20 '"involvedObject": {"namespace": "demo"}'; } || bail "no objects"
@@ -65,12 +66,8 @@ saving=$(($(now) - began))
 end "$apiserver"
 end "$etcd_pid"
 began=$(($(now) - saving))
-MACHINES=$(for n in 0 1 2 3; do machine $n; done)
-page 'pbftctl init' '--set Window=16 --set CheckpointInterval=8'
-for n in 0 1 2 3; do
-	BUNDLE=$(bundle $n)
-	page 'pbftctl join' "--userspace --dir m$n >command.$n" && run $n
-done
+init_cluster --from etcd.db
+for n in 0 1 2 3; do join_machine $n --restore etcd.db 2>err || bail "$(cat err)"; done
 pbft-etcd -c cluster/cluster.conf -k cluster/client.key -l "$GATEWAY" --timeout 120 2>log.gateway &
 pids="$pids $!"
 within 120 quiet etcdctl --endpoints "$GATEWAY" get none || bail "the gateway does not answer"
@@ -97,11 +94,11 @@ grep -v '^o4 .* [A-Za-z0-9+/]\{100\}' before >expected
 rm -r etcd.data
 ETCD='' start_etcd
 began=$(now)
-page 'empty.db\|^revision='
+page '^ask()\|^revision=\|snapshot .* empty.db'
 end "$etcd_pid"
 rm -r etcd.data && mv etcd.new etcd.data
 ETCD='' start_etcd
-(GATEWAY=127.0.0.1:1 && ! is_copied)
+(GATEWAY="$GATEWAY --cacert missing" && ! is_copied)
 ok $? "an empty etcd is no copy of a gateway that fails"
 page make-mirror
 mirror=$!

@@ -71,7 +71,7 @@ def _invite(monitor: Monitor, new: Machine, old: Machine) -> None:
 
 
 def _replace(monitor: Monitor, old: Machine) -> None:
-    """Replace the voter by a new machine as members.rst says, and switch the old one off."""
+    """Replace the voter by a new machine as replace.rst says, and switch the old one off."""
     new = monitor.cluster.new_machine(like=old)
     _invite(monitor, new, old)
     monitor.wait(f"{new} to become a voter", lambda: new in monitor.members().voters, 0.3)
