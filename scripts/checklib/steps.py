@@ -26,7 +26,8 @@ UNITS = r"selftests/(unit/[^/]+|members|mvcc|redis)/test-"
 # No test runs these benchmarks.
 BENCHMARKS = (r"selftests/(etcd|mvcc)/(lib-)?bench.*\.sh$|selftests/bench/"
               r"(README|distance|fault|keys|rounds|run|snapshot|storage|sustained|targets)")
-SPECIAL = (r"selftests/(containers|coverage|model|mutants|sanitizers|soak|tracing)/(?!build\.mk)|"
+SPECIAL = (r"selftests/(containers|coverage|model|mutants|recipes|sanitizers|soak|tracing)/"
+           r"(?!build\.mk)|"
            rf"selftests/(user|kselftest)/[^/]+/[^/]+\.sh$|{UNITS}|{BENCHMARKS}|"
            r"selftests/released/.*\.sh$|"
            r"scripts/(blackouts|check-|hibernate|install-test|packaging/(?!\w+\.mk)|upgrade)|"
@@ -228,6 +229,14 @@ def etcd() -> list[Test]:
               for name in ("vault", "rabbitmq"))]
 
 
+def recipes() -> list[Test]:
+    run = f"flock {B}/check/fetch.lock scripts/fetch-etcd; PBFT_BIN={B}/bin selftests/recipes/"
+    return [*(one(f"recipe-{name}", f"{run}{name}.sh")
+              for name in ("install", "backup", "replace", "upgrade", "etcd")),
+            one("recipe-replace-dead", f"{run}replace.sh dead"),
+            one("recipe-etcd-large", f"{run}etcd.sh 270")]
+
+
 STEPS = [
     Step("build", CHECK, "everything, without a warning", each()),
     Step("units", CHECK, "unit tests, and tests of the tools", units, "userspace", "units",
@@ -303,6 +312,9 @@ STEPS = [
          each(one("model", "selftests/model/run.sh")), "", "model", "selftests/(model/|tap)"),
     Step("etcd", ALL, "pbft-etcd with Kubernetes, Patroni, Vault, RabbitMQ and etcd's tests", etcd,
          "userspace", "units etcd", CODE + "|Documentation/(develop|operate)/etcd"),
+    Step("recipes", ALL, "the manual's recipes, as they are printed", recipes, "userspace",
+         "units etcd", CODE + "|selftests/recipes/|scripts/packaging/systemd/|"
+         "Documentation/(start/install|operate/|monitoring/)"),
     Step("containers", ALL, "the image, its size, and the Kubernetes manifest",
          each(one("containers", f"flock {B}/check/fetch.lock scripts/fetch-kubernetes; "
                                 f"PBFT_BIN={B}/bin selftests/containers/kubernetes.sh")),
@@ -353,7 +365,7 @@ STEPS = [
          "", "vm", "scripts/vm/|selftests/tap"),
     Step("installed", ALL, "DKMS, signing, and loading on demand",
          each(one("installed", "scripts/install-test.sh", vm=True)), "all", "check install",
-         CODE + "|scripts/(install-test|packaging/)|Documentation/(man/|start/install)"),
+         CODE + "|scripts/(install-test|packaging/)|Documentation/(man/|operate/packages)"),
     Step("packages", ALL, "the Debian packages with systemd, on one VM and on four",
          each(one("packages", "scripts/packaging/test.sh", vm=True)), "all", "check install deb",
          EVERYTHING),

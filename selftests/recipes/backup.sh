@@ -1,0 +1,28 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Follow backup.rst twice, and run its line for cron on the restored cluster.
+# shellcheck source=selftests/recipes/lib.sh disable=SC2317,SC2119 # called by name; no options
+. "${0%/*}/lib.sh"
+
+hourly()
+{
+	sed -n 's/\\%/%/; s/^    0 \* \* \* \* root //p' "$USER_TEST/Documentation/operate/backup.rst" >job
+	env -u PBFT_CLUSTER -u PBFT_KEY sh job >messages 2>&1
+}
+
+skip_without etcdctl
+boot
+follow start/install.rst 'Start the cluster'
+for round in first second; do
+	follow operate/backup.rst 'Saving a snapshot' Restoring
+	through_gateway put greeting mistake >/dev/null || bail "the gateway does not write"
+	follow operate/backup.rst Restoring
+	check_is "the $round restore brings the value back" "$(greeting)" hello
+done
+
+hourly && cksum /var/backups/pbft.?? >saved
+ok $? "the line for cron saves a snapshot" messages
+on m1 'systemctl stop pbft@r && rm -r /var/lib/pbft/r'
+! hourly && cksum /var/backups/pbft.?? | cmp - saved
+ok $? "it fails and keeps that snapshot when m1 has lost its disk" messages
+done_testing

@@ -1,0 +1,19 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Follow replace.rst. With the argument "dead", the old machine does not run.
+# shellcheck source=selftests/recipes/lib.sh disable=SC2317,SC2119 # called by name; no options
+. "${0%/*}/lib.sh"
+
+state=${1-running}
+before() { case $state:$line in 'dead:ssh m2 '*) return 1 ;; esac; }
+
+skip_without etcdctl
+boot
+follow start/install.rst 'Start the cluster'
+[ "$state" != dead ] || on m2 systemctl stop pbft@r
+follow operate/replace.rst 'Bring in the new machine' 'A machine that has lost its disk'
+on m3 'systemctl stop pbft@r && rm -r /var/lib/pbft/r'
+follow operate/replace.rst 'A machine that has lost its disk'
+on m1 systemctl stop pbft@r
+check_is "the gateway reads from a quorum with both new replicas" "$(greeting)" hello
+done_testing
