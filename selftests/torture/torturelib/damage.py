@@ -3,17 +3,24 @@
 import random
 import re
 
-from .clients import RegisteredClient
-from .cluster import ADMIN_CLIENT
+import pbft
+
+from .clients import operator
 from .common import Failure
+from .machine import Machine
+from .maintenance import await_ready
 from .monitor import Monitor
 
 KEY = b"damaged"
 LENGTH_OFFSET = -4      # where an event has the length of its key, relative to the key
+MET_IN_USE = rb"a read has met damage|a record of the service mvcc is malformed"
 
 
-def damage(monitor: Monitor, rng: random.Random, impaired: object) -> None:
-    """A replica that finds damage sends a wrong digest on purpose, so it counts as faulty."""
+def damage(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> bool:
+    """A replica that finds damage sends a wrong digest on purpose, so it counts as faulty.
+
+    Return False if no operation met the damage, for example because the scrub was faster.
+    """
     voters = monitor.members().voters
     victim = rng.choice([m for m in voters if m.byzantine] or voters)
     value, file = rng.randbytes(20), victim.db / "data.mdb"
@@ -24,7 +31,7 @@ def damage(monitor: Monitor, rng: random.Random, impaired: object) -> None:
                                         "repaired", "--db", str(victim.db), "--timeout", "100")
         return not status
 
-    with RegisteredClient(ADMIN_CLIENT, ADMIN_CLIENT, logged=False, timeout=600).pbft as client:
+    with operator() as client:
         client.put(KEY, value)
     monitor.settle()
     monitor.wait(f"{victim} to store the record", lambda: KEY + value in file.read_bytes(), 0.5)
@@ -35,16 +42,19 @@ def damage(monitor: Monitor, rng: random.Random, impaired: object) -> None:
             disk.seek(copy.start() + LENGTH_OFFSET)
             disk.write(bytes([len(KEY) + 2]))
     monitor.log(f"a record of {victim} is damaged")
+    logged = victim.log.stat().st_size
     victim.start()
-    monitor.settle()
-    with RegisteredClient(ADMIN_CLIENT, ADMIN_CLIENT, logged=False, timeout=600).pbft as client:
+    await_ready(monitor, victim, impaired)
+    with operator() as client:
         if rng.random() < 0.5 and client.get(KEY) != value:
             raise Failure(f"a client has read the damaged record of {victim}")
-        if rng.random() < 0.5:
-            client.put(KEY, b"")
-        else:
-            client.delete(KEY)
+        # A write reads the old record only if it has to return it.
+        client.txn(success=[pbft.Put(KEY, b"", previous=True) if rng.random() < 0.5
+                            else pbft.Delete(KEY, previous=True)])
     monitor.settle()
     monitor.wait(f"{victim} to repair its database", is_repaired, 0.5)
     victim.byzantine = was_byzantine
     monitor.settle()
+    met = bool(re.search(MET_IN_USE, victim.log.read_bytes()[logged:]))
+    monitor.log(f"{'an' if met else 'no'} operation has met the damage")
+    return met
