@@ -141,7 +141,7 @@ static bool may_return(const struct wanted *w)
 {
 	struct pbft_activity a;
 
-	return !w->or_down && is_path(w->name) && read_activity(w->name, &a);
+	return !w->or_down && read_activity(w->name, &a);
 }
 
 /* Check the awaited conditions once. Return -1 to keep waiting, or else the exit status. */
@@ -276,7 +276,7 @@ static int connect_and_wait(struct wanted *w)
 		}
 		poll(NULL, 0, POLL_MS);
 	}
-	if (!may_return(w) || !is_listening(control_path(w->name)))
+	if (!may_return(w) || (is_path(w->name) && !is_listening(control_path(w->name))))
 		rc = open_events(w->cmd, w->name, &events);
 	else
 		rc = pbft_nl_connect(&events, control_path(w->name), true, err, sizeof(err)) ? RECONNECT : 0;
@@ -300,8 +300,8 @@ static int wait_now(struct wanted *w)
 	while ((rc = connect_and_wait(w)) == RECONNECT) {
 		if (w->deadline && now_ns() >= w->deadline) {
 			end_bar(w);
-			failed(w->cmd, "%s: timeout; the daemon runs, but does not answer: see whether it is stopped, or waits for its disk",
-			       w->name);
+			failed(w->cmd, "%s: timeout; %s", w->name, (control_path(w->name) ? NULL : activity_text(w->name)) ?:
+			       "the daemon runs, but does not answer: see whether it is stopped, or waits for its disk");
 			return EXIT_TIMEOUT;
 		}
 		poll(NULL, 0, POLL_MS);

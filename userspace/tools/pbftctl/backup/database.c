@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "database.h"
+#include "lib/netlink/control_socket.h"
 #include "store/offline.h"
 #include "store/state_record.h"
 
@@ -26,6 +27,9 @@ int find_database(struct database *db, const struct command *cmd, const char *na
 			      "; name the database by its path, such as ./db, or by --db");
 	if (!S_ISDIR(sb.st_mode))
 		return failed(cmd, "%s is not the directory of a database: name the database with --db DIR", db->dir);
+	/* A userspace replica has its control socket there, whatever its name. */
+	if (dir && is_path(dir) && is_listening(control_path(dir)))
+		db->name = dir;
 	pbft_store_take_free_pid(db->dir);
 	return 0;
 }
@@ -142,7 +146,9 @@ int open_confirmed(struct database *db, u64 deadline, struct pbft_store **st,
 	for (; !rc; poll(NULL, 0, POLL_MS)) {
 		const bool late = now_ns() >= deadline || !pbft_store_in_use(db->dir);
 
-		stable = ask_checkpoint(db, &seq, &root);
+		/* A daemon that hangs, or installs a state, must not delay --last-checkpoint. */
+		pbft_control_timeout = late ? 1 : pbft_control_timeout;
+		stable = least ? ask_checkpoint(db, &seq, &root) : -1;
 		if (stable > 0 && seq < least)
 			stable = 0;
 		if (!stable && !late)
