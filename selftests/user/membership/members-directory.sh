@@ -70,4 +70,15 @@ check "invite says what to do about a key that was rotated elsewhere" \
 cp fourth.key cluster/client.key
 check "invite works after that remedy" ctl invite "$(machine 6)"
 check "and has put the key into clients.bundle" newcomer
+
+ctl members -c cluster/cluster.conf -k cluster/client.key --print-file
+check "members prints the current cluster file" cmp out cluster/cluster.conf
+pbftctl genkey own.key
+check "invite writes no bundle for a key that is not the standby's" \
+	refuses 'has no standby' invite "$(machine 6)" --standby-key own.key
+agree standby "$(machine 8)" "$(pbftctl pubkey own.key)" "$(pbftctl pubkey --sign own.key)"
+stop_all
+check "the bundle of a registered standby needs no cluster" ctl invite "$(machine 8)" --standby-key own.key
+check_is "it has the given key" "$(key_in "$(bundle 8)")" "$(cat own.key)"
+check "it cannot promote the standby" refuses excludes invite "$(machine 8)" --standby-key own.key --add
 done_testing

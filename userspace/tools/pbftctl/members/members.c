@@ -22,7 +22,7 @@
 struct connection {
 	const struct command *cmd;
 	struct login login;
-	bool dry_run;
+	bool dry_run, as_file;
 	u64 deadline;
 	struct pbft_cluster file;
 	struct pbft_client *client;
@@ -58,11 +58,12 @@ static int open_client(struct connection *t)
 
 /*
  * Parse the arguments and connect. @file receives the positional argument, or is NULL if the
- * command takes none.
+ * command takes none. Only members has the first option, and only submit has the last two.
  */
 static int begin(struct connection *t, int argc, char **argv, const char **file)
 {
 	const struct opt opts[] = {
+		{ .name = "print-file", .flag = &t->as_file },
 		{ .name = "cluster", .letter = 'c', .value = &t->login.cluster_file },
 		{ .name = "key", .letter = 'k', .value = &t->login.key_file },
 		TIMEOUT_OPTION(&t->deadline),
@@ -71,8 +72,8 @@ static int begin(struct connection *t, int argc, char **argv, const char **file)
 	};
 
 	t->deadline = now_ns() + ADMIN_TIMEOUT;
-	return parse_args(t->cmd, argc, argv, opts, ARRAY_SIZE(opts) - 2 * !file, file, !!file,
-			  !!file) ?:
+	return parse_args(t->cmd, argc, argv, opts + !!file, ARRAY_SIZE(opts) - (file ? 1 : 2), file,
+			  !!file, !!file) ?:
 	       find_with_admins(t->cmd, &t->file, t->login.cluster_file) ?: open_client(t);
 }
 
@@ -244,7 +245,8 @@ static int run_members(const struct command *cmd, int argc, char **argv)
 	struct connection t = { .cmd = cmd };
 
 	return end(&t, begin(&t, argc, argv, NULL) ?: fetch(&t) ?: fetch_version(&t) ?:
-		       print_members(&t.m));
+		       (t.as_file ? print_file(cmd, "cluster_file", pbft_cluster_text(t.m.now)) :
+				    print_members(&t.m)));
 }
 
 /* ---- submit ---------------------------------------------------------------------------- */
@@ -520,9 +522,10 @@ void admin_close(struct admin_session *s)
 
 const struct command cmd_members = {
 	.name = "members",
-	.args = "[-c CLUSTERFILE] [-k FILE] [--timeout SECONDS]",
+	.args = "[-c CLUSTERFILE] [-k FILE] [--timeout SECONDS] [--print-file]",
 	.summary = "Print the cluster's members and roles, and what a pending change waits for.",
-	.help = CLIENT_HELP,
+	.help = CLIENT_HELP
+	"  --print-file        print the current cluster file instead\n",
 	.run = run_members,
 };
 

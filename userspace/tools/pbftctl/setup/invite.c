@@ -25,7 +25,7 @@
 
 struct invite {
 	const struct command *cmd;
-	const char *dir, *replace, *service, *role;
+	const char *dir, *replace, *service, *role, *key_file;
 	bool add, client;
 	u32 client_id;
 	bool joined;		/* the machine already runs as a standby, and needs no bundle */
@@ -74,9 +74,9 @@ static int find_service(struct invite *v)
 	return rc;
 }
 
-static int write_bundle(struct invite *v, const struct admin_session *s, enum bundle_role role)
+static int write_bundle(struct invite *v, const struct pbft_cluster *c, enum bundle_role role)
 {
-	char *text = pbft_cluster_text(admin_cluster(s));
+	char *text = pbft_cluster_text(c);
 	int rc;
 
 	v->b.role = role;
@@ -199,7 +199,7 @@ static int register_standby(struct invite *v, struct admin_session *s)
 		rc = make_key(v->cmd, &v->key) ?:
 		     submit_step(v, s, "standby %s %s %s", v->standby_at, v->key.public_key,
 				 v->key.sign_key);
-	return rc || v->joined ? rc : write_bundle(v, s, BUNDLE_STANDBY);
+	return rc || v->joined ? rc : write_bundle(v, admin_cluster(s), BUNDLE_STANDBY);
 }
 
 static bool will_vote(const struct pbft_cluster *next, const struct pbft_node *node)
@@ -246,6 +246,27 @@ static int invite_member(struct invite *v, struct admin_session *s)
 			   v->standby_at, v->standby, v->endpoint);
 }
 
+/* Write the bundle of a standby that pbftctl change has registered. This needs no network. */
+static int invite_registered(struct invite *v)
+{
+	struct pbft_cluster c = { 0 };
+	u8 public_key[32];
+	bool usable;
+	int rc = load_cluster(v->cmd, &c, v->conf) ?: load_key(v->cmd, v->key.key, public_key, v->key_file);
+	const struct pbft_node *node = rc ? NULL : member_at(&c, v->endpoint);
+
+	if (node && node->id >= c.n_replicas && node == bundle_key_owner(&c, v->key.key)) {
+		v->standby = node->id;
+		strcpy(v->standby_at, v->endpoint);
+		rc = read_old_bundle(v, &c, node, &usable) ?: write_bundle(v, &c, BUNDLE_STANDBY);
+	} else if (!rc) {
+		rc = failed(v->cmd, "%s has no standby at %s with the key in %s: submit the step \"standby\", and update that cluster file",
+			    v->conf, v->endpoint, v->key_file);
+	}
+	pbft_cluster_free(&c);
+	return rc;
+}
+
 static void report(const struct invite *v)
 {
 	if (wants_json) {
@@ -264,7 +285,7 @@ static void report(const struct invite *v)
 	if (!v->client)
 		printf("%s is registered as standby %u: a replica that gets all data when it becomes a voter.%s\n",
 		       v->standby_at, v->standby,
-		       v->add || v->replace ? "" : " An application's machine needs --client instead.");
+		       v->add || v->replace || v->key_file ? "" : " An application's machine needs --client instead.");
 	printf("Copy %s to its machine, and run there: pbftctl join BUNDLE\n", v->bundle);
 	if (v->add || v->replace)
 		printf("It becomes a voter if it joins within ten minutes; else repeat this command.\n");
@@ -352,7 +373,7 @@ static int invite_client(struct invite *v, struct admin_session *s)
 	if (!rc && v->role && (!role || strcmp(role->name, v->role)))
 		return failed(v->cmd, "%s has the key of client %u, which lacks the role %s: choose another name, or use \"pbftctl change assign %u %s\"",
 			      v->bundle, v->client_id, v->role, v->client_id, v->role);
-	rc = rc ?: write_bundle(v, s, BUNDLE_CLIENT);
+	rc = rc ?: write_bundle(v, admin_cluster(s), BUNDLE_CLIENT);
 	if (!rc)
 		report_client(v, role);
 	return rc;
@@ -420,6 +441,8 @@ static int prepare(struct invite *v, const char *machine)
 		return EXIT_USAGE;
 	if (v->add && v->replace)
 		return usage_error(v->cmd, "--add and --replace exclude each other");
+	if (v->key_file && (v->add || v->replace || v->client))
+		return usage_error(v->cmd, "--standby-key changes nothing in the cluster, so it excludes --add, --replace and --client");
 	if (strlen(v->dir) >= PATH_MAX - NAME_MAX - 1)
 		return usage_error(v->cmd, "the name of the directory is too long");
 	if ((v->client ? prepare_client : prepare_member)(v, machine, name))
@@ -451,14 +474,18 @@ static int run(const struct command *cmd, int argc, char **argv)
 		{ .name = "role", .value = &v.role },
 		{ .name = "add", .flag = &v.add },
 		{ .name = "dir", .value = &v.dir },
-		{ .name = "service", .value = &v.service },
+		{ .name = "service", .value = &v.service, .claims = 1 },
+		{ .name = "standby-key", .value = &v.key_file },
 		TIMEOUT_OPTION(&deadline),
 	};
 	struct admin_session *s = NULL;
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &machine, 1, 1) ?:
-		 prepare(&v, machine) ?: open_session(&v, &s, deadline) ?:
-		 (v.client ? invite_client : invite_member)(&v, s);
+		 prepare(&v, machine);
 
+	if (!rc && v.key_file)
+		rc = invite_registered(&v);
+	else if (!rc)
+		rc = open_session(&v, &s, deadline) ?: (v.client ? invite_client : invite_member)(&v, s);
 	admin_close(s);
 	if (!rc && !v.client)
 		report(&v);
@@ -468,7 +495,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_invite = {
 	.name = "invite",
-	.args = "MACHINE [--client] [--role ROLE] [--replace VOTER] [--add] [--dir DIR] [--service SERVICE] [--timeout SECONDS]",
+	.args = "MACHINE [--client] [--role ROLE] [--replace VOTER] [--add] [--dir DIR] [--service SERVICE] [--standby-key FILE] [--timeout SECONDS]",
 	.summary = "Create the bundle that a machine uses to join a running cluster.",
 	.help =
 	"By default the machine becomes a standby. If changes need the signatures of more than\n"
@@ -482,6 +509,8 @@ const struct command cmd_invite = {
 	"                     client.key and admin.key; the bundle is also written there;\n"
 	"                     default: that of $PBFT_CLUSTER if it has admin.key, or cluster\n"
 	"  --service SERVICE  the cluster's service; default: the one in DIR/clients.bundle\n"
+	"  --standby-key FILE only write the bundle of the standby that has this private key\n"
+	"                     in DIR/cluster.conf; this does not need the cluster\n"
 	"  --timeout SECONDS  exit with status 3 after this time; default 180\n",
 	.run = run,
 };
