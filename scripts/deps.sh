@@ -52,7 +52,7 @@ install='dkms openssl lintian mmdebstrap'
 deb="$build debhelper dh-dkms dh-python dpkg-dev python3"
 image='buildah binutils'
 containers="$build $image bubblewrap dnsmasq-base etcd-server etcd-client iproute2 util-linux mount
-	openssl curl python3"
+	openssl curl python3 git skopeo docker-registry nftables"
 torture="$build python3 python3-etcd3 iproute2 util-linux mount git"
 arm64='gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-system-arm mmdebstrap'
 docs='python3-sphinx python3-myst-parser mandoc'

@@ -316,8 +316,9 @@ STEPS = [
          "units etcd", CODE + "|selftests/recipes/|scripts/packaging/systemd/|"
          "Documentation/(start/install|operate/|monitoring/)"),
     Step("containers", ALL, "the image, its size, and the Kubernetes manifest",
-         each(one("containers", f"flock {B}/check/fetch.lock scripts/fetch-kubernetes; "
-                                f"PBFT_BIN={B}/bin selftests/containers/kubernetes.sh")),
+         each(*(one(name, f"flock {B}/check/fetch.lock scripts/fetch-kubernetes; "
+                          f"PBFT_BIN={B}/bin selftests/containers/{script}.sh") for name, script
+                in (("containers", "kubernetes"), ("containers-old", "old-manifest")))),
          "installed", "containers",
          CODE + "|selftests/containers/|scripts/packaging/|Documentation/operate/containers"),
     Step("redis", ALL, "pbft-redis with Redis' own tests",

@@ -1,15 +1,17 @@
 # SPDX-License-Identifier: GPL-2.0
-"""kubelet.py IMAGE SERVER TOKEN: stand in for the one node of a Kubernetes cluster.
+"""kubelet.py SERVER TOKEN: stand in for the one node of a Kubernetes cluster.
 
-This runs the pods of the namespace kpbft from the OCI archive IMAGE with bubblewrap, each in a
+This pulls the images of the pods in the namespace kpbft, and runs them with bubblewrap, each in a
 network namespace on the bridge "pods" and with an address that no pod had before. It reports
-their readiness, and publishes the services' endpoints through dnsmasq. It prints a line for the
+their readiness, and publishes the services' names through dnsmasq. It prints a line for an
 image's user, and for each pod that starts, first becomes ready, or exits. Unlike a kubelet, it
 kills nothing for being slow.
 
-The current directory gets logs/POD, pids/POD, and claims/UID for each persistent volume.
+The current directory gets images/TAG, logs/POD, pids/POD, pods/UID with the Secrets of each pod,
+and claims/UID for each persistent volume.
 """
 import base64
+import functools
 import http.client
 import itertools
 import json
@@ -29,11 +31,11 @@ import urllib.request
 from pathlib import Path
 from typing import Any, Iterator
 
-IMAGE, SERVER, TOKEN = sys.argv[1:]
+SERVER, TOKEN = sys.argv[1:]
 API = "/api/v1/namespaces/kpbft"
 DOMAIN = "kpbft.svc.cluster.local"
 ROUTER = "10.244.0.1"
-ROOT = Path("rootfs").resolve()
+TTL = 30  # the seconds for which CoreDNS keeps an answer, also a negative one
 TLS = ssl.create_default_context(cafile="tls.crt")
 
 
@@ -63,20 +65,26 @@ def api(path: str, method: str = "GET", body: Any = None) -> Any:
             time.sleep(1)
 
 
-def unpack() -> Any:
-    """Extract the image's layers into ROOT, and return its configuration."""
-    with tarfile.open(IMAGE) as archive:
-        def member(name: str) -> Any:
-            return archive.extractfile(name)
+@functools.cache
+def pull(name: str) -> tuple[Path, Any]:
+    """Return the root file system and the configuration of an image."""
+    home = Path("images", name.rpartition(":")[2]).resolve()
+    root = home / "root"
+    run("skopeo", "copy", "--quiet", f"docker://{name}", f"dir:{home}")
 
-        def blob(descriptor: Any) -> Any:
-            return member("blobs/" + descriptor["digest"].replace(":", "/"))
+    def blob(descriptor: Any) -> Path:
+        return Path(home, descriptor["digest"].partition(":")[2])
 
-        manifest = json.load(blob(json.load(member("index.json"))["manifests"][0]))
-        for layer in manifest["layers"]:
-            with tarfile.open(fileobj=blob(layer), mode="r:gz") as files:
-                files.extractall(ROOT)
-        return json.load(blob(manifest["config"]))["config"]
+    manifest = json.loads((home / "manifest.json").read_bytes())
+    for layer in manifest["layers"]:
+        with tarfile.open(blob(layer)) as files:
+            files.extractall(root, numeric_owner=True)
+    for directory in "proc", "dev":
+        (root / directory).mkdir()
+    (root / "etc/resolv.conf").touch()
+    config = json.loads(blob(manifest["config"]).read_bytes())["config"]
+    say("user", config["User"])
+    return root, config
 
 
 def apply_fs_group(volume: Path, group: int, access: int) -> None:
@@ -88,15 +96,19 @@ def apply_fs_group(volume: Path, group: int, access: int) -> None:
 class Pod(threading.Thread):
     """A pod with one container, from its creation to its deletion."""
 
-    def __init__(self, pod: Any, number: int, image: Any) -> None:
+    def __init__(self, pod: Any, number: int) -> None:
         super().__init__()
         self.name, self.uid = pod["metadata"]["name"], pod["metadata"]["uid"]
         self.spec, self.link, self.address = pod["spec"], f"pod{number}", f"10.244.0.{number}"
         self.container, = self.spec["containers"]
+        self.root, image = pull(self.container["image"])
         self.security = self.spec["securityContext"]
         self.home = Path("pods", self.uid).resolve()
         self.environment: dict[str, str] = dict(entry.split("=", 1) for entry in image["Env"])
         for entry in self.container.get("env", []):
+            if "value" in entry:
+                self.environment[entry["name"]] = entry["value"]
+                continue
             section, field = entry["valueFrom"]["fieldRef"]["fieldPath"].split(".")
             self.environment[entry["name"]] = pod[section][field]
         self.deleted = threading.Event()
@@ -148,11 +160,11 @@ class Pod(threading.Thread):
         """Prepare the volumes and their mount points, and return the options for bubblewrap."""
         volumes = {volume["name"]: self.volume(volume) for volume in self.spec["volumes"]}
         read_only = self.container["securityContext"]["readOnlyRootFilesystem"]
-        options = ["--ro-bind" if read_only else "--bind", ROOT, "/", "--proc", "/proc",
+        options = ["--ro-bind" if read_only else "--bind", self.root, "/", "--proc", "/proc",
                    "--dev", "/dev", "--ro-bind", "/etc/resolv.conf", "/etc/resolv.conf"]
         for mount in self.container["volumeMounts"]:
             source = volumes[mount["name"]] / self.expand(mount.get("subPathExpr", ""))
-            target = ROOT / mount["mountPath"].lstrip("/")
+            target = self.root / mount["mountPath"].lstrip("/")
             (target if source.is_dir() else target.parent).mkdir(parents=True, exist_ok=True)
             target.touch()
             options += ["--ro-bind" if mount.get("readOnly") else "--bind", source,
@@ -166,6 +178,8 @@ class Pod(threading.Thread):
         run("ip", "-n", self.link, "address", "add", self.address + "/24", "dev", "eth0")
         for device in "lo", "eth0":
             run("ip", "-n", self.link, "link", "set", device, "up")
+        run("ip", "-n", self.link, "route", "add", "default", "via", ROUTER)
+        run("bridge", "link", "set", "dev", self.link, "hairpin", "on")
 
     def probe(self, kind: str) -> bool:
         if kind not in self.container:
@@ -232,13 +246,23 @@ class Pod(threading.Thread):
 
 
 def hosts() -> Iterator[str]:
-    """Return the lines of a hosts file. A service's name leads directly to its ready pods."""
-    for part in api("/apis/discovery.k8s.io/v1/namespaces/kpbft/endpointslices")["items"]:
+    """Return the lines of a hosts file, for the services and for the pods of headless ones."""
+    for service in api(API + "/services")["items"]:
+        if (address := service["spec"]["clusterIP"]) != "None":
+            yield f"{address} {service['metadata']['name']}.{DOMAIN}\n"
+    for part in api("/apis/discovery.k8s.io/v1/namespaces/kpbft/endpointslices"
+                    "?labelSelector=service.kubernetes.io/headless")["items"]:
         service = part["metadata"]["labels"]["kubernetes.io/service-name"]
         for endpoint in part["endpoints"] or []:
-            if endpoint["conditions"]["ready"]:
-                name = f"{endpoint['hostname']}.{service}" if "hostname" in endpoint else service
-                yield f"{endpoint['addresses'][0]} {name}.{DOMAIN}\n"
+            if endpoint["conditions"]["ready"] and "hostname" in endpoint:
+                yield f"{endpoint['addresses'][0]} {endpoint['hostname']}.{service}.{DOMAIN}\n"
+
+
+def name_server(address: str, *options: str) -> subprocess.Popen[bytes]:
+    return subprocess.Popen(
+        ["dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--pid-file", "--no-resolv",
+         "--no-hosts", "--bind-interfaces", f"--listen-address={address}", "--log-facility=-",
+         *options])
 
 
 def die(failure: threading.ExceptHookArgs) -> None:
@@ -248,25 +272,23 @@ def die(failure: threading.ExceptHookArgs) -> None:
 
 def main() -> None:
     threading.excepthook = die
-    image = unpack()
-    for directory in "logs", "pids", "pods", "claims", f"{ROOT}/proc", f"{ROOT}/dev":
+    for directory in "images", "logs", "pids", "pods", "claims":
         os.mkdir(directory)
-    (ROOT / "etc/resolv.conf").touch()
-    say("user", image["User"])
     names = Path("hosts").resolve()
     names.touch()
-    dnsmasq = subprocess.Popen(
-        ["dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--pid-file", "--no-resolv",
-         "--no-hosts", "--local=/#/", f"--addn-hosts={names}", f"--listen-address={ROUTER}",
-         "--log-facility=-"])
-    api("/api/v1/nodes", "POST", {"metadata": {"name": "node"}})
+    # A reload empties the cache of dnsmasq, so the pods ask a second one.
+    dnsmasq = name_server("127.0.0.1", "--port=5353", "--local=/#/", f"--addn-hosts={names}",
+                          f"--local-ttl={TTL}")
+    name_server(ROUTER, "--server=127.0.0.1#5353", f"--neg-ttl={TTL}")
+    api("/api/v1/nodes", "POST", {"metadata": {"name": "node"}, "status": {
+        "addresses": [{"type": "InternalIP", "address": ROUTER}]}})
     pods: dict[str, Pod] = {}
     numbers = itertools.count(2)
     while True:
         for pod in api(API + "/pods")["items"]:
             uid = pod["metadata"]["uid"]
             if uid not in pods:
-                pods[uid] = Pod(pod, next(numbers), image)
+                pods[uid] = Pod(pod, next(numbers))
                 pods[uid].start()
             if "deletionTimestamp" in pod["metadata"]:
                 pods[uid].deleted.set()

@@ -11,11 +11,8 @@ unset http_proxy all_proxy ALL_PROXY
 pbftctl() { timeout 200 pbftctl "$@" || { rc=$? && : >failed && return "$rc"; }; }
 trap 'jobs -p >daemons; pids="$pids $(cat daemons)"; finish' EXIT
 
-commands_of()
-{
-	sed -n '/^    \$ /{:more; /\\$/{N; b more}; s/\\\n *//g; s/^    \$ //p}' \
-		"$USER_TEST/Documentation/$1"
-}
+commands_in() { sed -n '/^    \$ /{:more; /\\$/{N; b more}; s/\\\n *//g; s/^    \$ //p}' "$@"; }
+commands_of() { commands_in "$USER_TEST/Documentation/$1"; }
 
 typed()
 {

@@ -1,0 +1,74 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0
+# Shell functions for Documentation/operate/containers.rst. Use them in the directory that has
+# kpbft.yaml and "cluster". A REPLICA is a name such as pbft-2.
+
+domain=kpbft.svc.cluster.local
+
+# secret NAME OPTION...: create or update a Secret
+secret()
+{
+	kubectl -n kpbft create secret generic "$@" --dry-run=client -o yaml |
+		kubectl apply --server-side -f -
+}
+
+# ctl ARGUMENT...: run pbftctl in a gateway's pod, which reaches the replicas
+ctl() { kubectl -n kpbft exec -i deployment/pbft-etcd -- pbftctl "$@"; }
+
+# ready REPLICA...: wait until their pods are ready
+ready()
+(
+	for replica; do
+		kubectl -n kpbft wait --for=create "pod/$replica-0" --timeout=10m >/dev/null &&
+			kubectl -n kpbft wait --for=condition=Ready "pod/$replica-0" --timeout=10m || exit
+	done
+)
+
+# restart_replicas: replace one pod after another, each only while all are ready
+# shellcheck disable=SC2046 # one word a replica
+restart_replicas()
+(
+	set -- $(kubectl -n kpbft get statefulsets -l replica -o 'jsonpath={.items[*].metadata.name}')
+	[ $# -gt 0 ] && ready "$@" || exit
+	for replica; do
+		kubectl -n kpbft delete "pod/$replica-0" && ready "$@" >/dev/null || exit
+	done
+)
+
+# refresh: fetch the current cluster file, for this directory and for gateways that start later
+refresh()
+{
+	ctl members --print-file </dev/null >cluster/fetched.conf || return
+	if [ "$(grep -m 1 '^Id ' cluster/fetched.conf)" != "$(grep -m 1 '^Id ' cluster/cluster.conf)" ]; then
+		echo "kubectl reaches another cluster than that of cluster/cluster.conf" >&2
+		return 1
+	fi
+	mv cluster/fetched.conf cluster/cluster.conf &&
+		secret pbft-client --from-file=cluster/cluster.conf,cluster/client.key >/dev/null
+}
+
+# agree STEP...: write and sign a change here, submit it there, and wait until it takes effect
+agree()
+{
+	refresh && pbftctl change -c cluster/cluster.conf "$@" >cluster/change &&
+		pbftctl sign cluster/change -c cluster/cluster.conf -k cluster/admin.key &&
+		ctl submit /dev/stdin --timeout 10min <cluster/change && refresh
+}
+
+# id_of ENDPOINT: print the id that this member has now
+id_of()
+{
+	ctl members </dev/null | awk -v endpoint="$1" '$3 == endpoint { print $1; found = 1 }
+		END { if (!found) print "no member is at " endpoint >"/dev/stderr"; exit !found }'
+}
+
+# enroll REPLICA PORT: register a standby with a new key, and put its bundle into its Secret
+enroll()
+(
+	key=cluster/$1.key bundle=cluster/$1.${domain}_$2.bundle
+	[ "$2" != 7000 ] || bundle=cluster/$1.$domain.bundle
+	rm -f "$key" && pbftctl genkey "$key" &&
+		agree standby "$1.$domain:$2" "$(pbftctl pubkey "$key")" "$(pbftctl pubkey --sign "$key")" &&
+		pbftctl invite "$1.$domain:$2" --dir cluster --standby-key "$key" >/dev/null &&
+		secret "$1" --from-file="bundle=$bundle" && rm "$key" "$bundle"
+)
