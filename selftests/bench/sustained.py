@@ -20,7 +20,8 @@ from rounds import ROUNDS
 
 RETAIN = "1s"
 GRACE = 10      # seconds
-WARMUP = float(os.environ.get("WARMUP", 2 * GRACE + 2))
+# The first grace periods have no purging, and the next ones make up for that.
+WARMUP = float(os.environ.get("WARMUP", 6 * GRACE))
 CLIENTS = 64
 
 # Returns the command of a load on these servers, whose etcd endpoint is given.

@@ -14,33 +14,41 @@
 export ETCDCTL_API=3
 seconds=60
 
-# usage PID...: print for each process its name, its processor time in ticks and its device bytes
+# usage PID...: print for each process its name, its processor time in ticks, and the bytes that it
+# has passed to write(). Its write_bytes would count a whole large folio for each changed page.
 usage()
 {
 	for process; do
 		awk '{ gsub(/[()]/, ""); printf "%s %d ", $2, $14 + $15 }' "/proc/$process/stat"
-		sed -n 's/^write_bytes: //p' "/proc/$process/io"
+		sed -n 's/^wchar: //p' "/proc/$process/io"
 	done
 }
 
-# measure NAME ENDPOINT PID...
+# The sectors that the disk of the current directory has written, for all programs
+sectors() { awk '{ print $7 }' "/sys/dev/block/$(stat -c %Hd:%Ld .)/stat" 2>/dev/null || echo 0; }
+
+# measure NAME ENDPOINT DISKS PID...: so many of the processes store data
 measure()
 {
-	name=$1 target=$2
-	shift 2
+	name=$1 target=$2 disks=$3
+	shift 3
+	sync
+	written=$(sectors)
 	usage "$@" >before
 	etcdctl --endpoints "$target" check perf --load=l >report 2>&1 &
 	sleep $seconds
 	usage "$@" >after
+	written=$((($(sectors) - written) * 512))
 	wait $!
 	rate=$(sed -n 's/.*Throughput[^0-9]*\([0-9]*\) writes.*/\1/p' report)
 	[ -n "$rate" ] || bail "etcdctl has failed on $name: $(tail -n 1 report)"
 	echo "$name:"
 	tr '\r' '\n' <report | sed -n 's/.*\(\(PASS\|FAIL\): \|^Slowest\|^Stddev\)/  \1/p'
 	paste before after | awk -v puts=$((rate * seconds)) -v hz="$(getconf CLK_TCK)" '{
-		printf "  %-10s %5.0f us and %6.0f device bytes for a put\n", $1,
+		printf "  %-10s %5.0f us and %6.0f written bytes for a put\n", $1,
 			($5 - $2) * 1e6 / hz / puts, ($6 - $3) / puts
 	}'
+	echo "  device bytes for a put, on each of $disks machines: $((written / disks / rate / seconds))"
 }
 
 skip_without etcd etcdctl busybox
@@ -57,13 +65,13 @@ echo $! >pid.gateway
 pids="$pids $!"
 logs gateway listening || bail "$(cat log.gateway)"
 # shellcheck disable=SC2086 # a list of processes
-measure kpbft "127.0.0.1:$((port + 1))" $pids
+measure kpbft "127.0.0.1:$((port + 1))" 4 $pids
 echo "  view changes: $(pbftctl show "$(db 1)" --json | sed -n 's/^ *"view": *\([0-9]*\).*/\1/p' | head -n 1)"
 stop gateway 0 1 2 3
 rm -rf m?
 
 pids=
 start_members
-within 60 find_leader || bail "etcd has no leader"
+within 60 find_leader 2>/dev/null || bail "etcd has no leader"
 # shellcheck disable=SC2086
-measure "$(etcd --version | head -n 1)" "$leader" $pids
+measure "$(etcd --version | head -n 1)" "$leader" 3 $pids

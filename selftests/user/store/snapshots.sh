@@ -56,10 +56,10 @@ same_snapshot()
 check "another replica gives the same snapshot, through a pipe" within 60 same_snapshot
 snap save other named --db ./db.1 --timeout 120 && ! grep -q 'not known whether' err
 ok $? "--db finds the replica, whatever the name" err
-kill -STOP "$(cat pid.1)"
+kill -STOP "$pid"
 check "--last-checkpoint does not wait a minute for a daemon that hangs" \
-	timeout 55 "$bin/pbftctl" snapshot save ./db.1 hung --last-checkpoint
-kill -CONT "$(cat pid.1)"
+	timeout 55 "$bin/pbftctl" snapshot save ./db.3 hung --last-checkpoint
+kill -CONT "$pid"
 check "save fails on a full disk" refuses 'No space left' save ./db.0 /dev/full --last-checkpoint
 mkdir volume && : >volume/file && ln -s volume/file link
 snap save ./db.0 link --last-checkpoint && [ -L link ] && snap verify volume/file
