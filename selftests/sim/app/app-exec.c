@@ -256,6 +256,11 @@ void app_settled(struct sim_node *node)
 	if (!app->tentative.type || app->settled ||
 	    node->core->answered < app->tentative.head.seq)
 		return;
+	if (app->final_after == U64_MAX)
+		app->final_after = node->core->executed_after;
+	/* A power cut can still take back a commit that counts our own, unrecorded COMMIT. */
+	if (node->disk.on && node->disk.durable.outq.durable < app->final_after)
+		return;
 	app->settled = true;
 	app->state = app->before;
 	execute_batch(node, &app->tentative, true);
@@ -285,6 +290,7 @@ void app_try(struct sim_node *node, const struct app_item *it)
 	app->before = app->state;
 	app->tentative = *it;
 	app->settled = false;
+	app->final_after = U64_MAX;
 	pbft_batch_get(it->batch);
 	answer_batch(node, it, execute_batch(node, it, false));
 }

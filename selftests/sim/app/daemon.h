@@ -93,6 +93,7 @@ struct sim_app {
 	struct kv_state before;	/* state before the tentative batch */
 	struct app_item tentative;	/* batch that may be undone; type 0 if none */
 	bool settled;		/* the tentative batch has become final */
+	u64 final_after;	/* the journal records that must be durable for that; U64_MAX: unknown */
 	struct kv_state *snapshots[APP_SNAPSHOTS];	/* by seq */
 	u32 snapshot_count;
 	struct kv_state *committing;	/* the checkpoint that is being written, or NULL */

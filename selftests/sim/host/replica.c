@@ -181,6 +181,7 @@ void replica_pass(struct sim_node *node)
 	const u64 cached = node->sim->stats->reads_cached;
 	struct pbft_out out;
 
+	app_settled(node);
 	while (pbft_durable_next(&node->disk.durable, &out))
 		do_out(node, &out);
 	/* A cache hit has put a reply into the core's outbox, so execute the outputs again. */
