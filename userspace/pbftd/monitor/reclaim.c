@@ -96,7 +96,7 @@ static int run(struct pbft_task *t, u64 now)
 	ret = (asked ? pbft_store_commit(st) : awaits_checkpoints(t, r)) ?:
 	      pbft_store_reclaim(st, &r->next, STEP);
 	if (ret > 0) {
-		t->due = now_ns() + (r->seq == st->head.seq ? IDLE_PAUSE : PAUSE);
+		t->due = now_ns() + (r->seq == st->head.seq && !r->checkpoints ? IDLE_PAUSE : PAUSE);
 		r->seq = st->head.seq;
 		return 0;
 	}

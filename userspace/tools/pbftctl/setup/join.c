@@ -570,6 +570,8 @@ static int run_without_bundle(struct join *j)
 	j->b.retain = strstr(text, " --retain ");
 	free(text);
 	write_options(j, options);
+	if (known)
+		print_warning("the bundle does not exist: the replica that has joined in this directory starts, and nothing is restored");
 	return known ? protect_key(j) ?: become_replica(j, options) : 0;
 }
 
