@@ -4,6 +4,7 @@
  * core's first steps in that epoch.
  */
 #include <errno.h>
+#include "core/journal/layout.h"
 #include "../core-peers.h"
 #include "../journals.h"
 #include "../tap.h"
@@ -74,6 +75,8 @@ static int restore_record(void *arg, const struct pbft_record *rec)
 	return pbft_restore(p.core, rec);
 }
 
+static u32 left_unopened;	/* replays after which the next one would not look for lost records */
+
 /* Create a core for the new epoch, and replay the journal into it. Return true on success. */
 static bool resume(void)
 {
@@ -85,6 +88,7 @@ static bool resume(void)
 	pbft_client_add(p.core, PEERS_CLIENT);
 	err = pbft_journal_open(&j, &p.id, next.self, &file_io_io, JOURNALS_SIZE, 0, NULL, &why) ?:
 	      pbft_journal_replay(&j, restore_record, NULL, &why);
+	left_unopened += !err && !(j.generation % UNOPENED);
 	pbft_journal_close(&j);
 	pbft_restored(p.core, p.now);
 	peers_forget(&p);
@@ -137,6 +141,7 @@ static void test_power_cuts(enum file_io_loss how)
 	ok(old && begun > 1 && !bad,
 	   "a power cut at any I/O leaves the old epoch's journal (%u) or the new (%u)",
 	   old, begun);
+	ok(!left_unopened, "a journal that has been opened after such a cut never looks unopened");
 }
 
 static void test_media(void)
