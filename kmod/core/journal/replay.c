@@ -234,7 +234,7 @@ int pbft_journal_replay(struct pbft_journal *j,
 	if (err || !j->io.write)
 		return err;
 	j->fresh |= unopened;
-	/* A power cut between the superblocks of a new epoch leaves us just before that mark. Skip it. */
+	/* Skip that mark, which is next after a power cut between an epoch's superblocks. */
 	if (!((j->generation + 1) % UNOPENED))
 		j->generation += 2;
 	reclaim_copies(j, &copies);

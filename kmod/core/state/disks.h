@@ -13,7 +13,7 @@ struct pbft_disks {
 	u64 slower_until;	/* when a disk of half the speed has written our last checkpoint */
 };
 
-/* A replica neither proposes nor executes more than two intervals beyond its own last checkpoint. */
+/* A replica neither proposes nor executes more than two intervals beyond its last checkpoint. */
 static inline bool pbft_disks_hold(const struct pbft_disks *d, u64 seq)
 {
 	return unlikely(d->own_since) && seq >= d->held_from;
