@@ -224,15 +224,15 @@ def etcd() -> list[Test]:
             *(one(f"etcd-{name}-3.5",
                   f"{run} ETCD=$PBFT_BIN/../etcd-3.5/etcd selftests/etcd/{name}.sh")
               for name in ("differential", "import")),
-            *(one(f"etcd-{name}", f"flock {B}/check/fetch.lock scripts/fetch-{name}; "
+            *(one(f"etcd-{name}", f"flock {B}/check/fetch.lock scripts/{fetcher}; "
                                   f"PBFT_BIN={B}/bin selftests/etcd/{name}.sh")
-              for name in ("vault", "rabbitmq"))]
+              for name, fetcher in (("vault", "fetch-vault"), ("rabbitmq", "fetch-rabbitmq")))]
 
 
 def recipes() -> list[Test]:
     run = f"flock {B}/check/fetch.lock scripts/fetch-etcd; PBFT_BIN={B}/bin selftests/recipes/"
-    return [*(one(f"recipe-{name}", f"{run}{name}.sh")
-              for name in ("install", "backup", "replace", "upgrade", "etcd")),
+    return [*(one(f"recipe-{Path(script).stem}", run + script)
+              for script in ("install.sh", "backup.sh", "replace.sh", "upgrade.sh", "etcd.sh")),
             one("recipe-replace-dead", f"{run}replace.sh dead"),
             one("recipe-etcd-large", f"{run}etcd.sh 270")]
 
