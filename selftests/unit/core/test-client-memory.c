@@ -27,6 +27,8 @@ static void start(u32 replies)
 
 		peers_commit(&p, 1, &b);
 		peers_execute(&p, t, LARGE);
+		if (t % p.cfg.k == 0)
+			pbft_checkpointed(p.core, p.now, t, &(struct pbft_digest){ 0 });
 	}
 }
 
