@@ -226,6 +226,14 @@ static void ring_deliver(struct pbft_instance *inst, bool at_once)
 	d->urgent = false;
 }
 
+void pbft_daemon_fill_ring(struct pbft_instance *inst)
+{
+	spin_lock(&inst->lock);
+	if (inst->core && inst->daemon.ring)
+		ring_deliver(inst, pbft_app_awaited(inst->core));
+	spin_unlock(&inst->lock);
+}
+
 /* ---- delivery through the socket --------------------------------------------------- */
 
 /*
@@ -284,6 +292,7 @@ static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 	u8 notification;
 
 	spin_lock_bh(&inst->lock);
+	WARN_ON_ONCE(d->added && !d->ring && task_due(d));	/* a softirq might send it too */
 	if (d->ring && task_due(d)) {
 		d->added = true;
 		ring_deliver(inst, true);

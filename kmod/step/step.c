@@ -237,17 +237,6 @@ struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now)
 	return inst->core;
 }
 
-static void wake_daemon(struct pbft_instance *inst, struct pbft_delivery *delivery)
-{
-	bool deliver;
-
-	spin_lock(&inst->lock);
-	deliver = inst->core && pbft_daemon_take(inst, delivery);
-	spin_unlock(&inst->lock);
-	if (deliver)
-		pbft_daemon_deliver(inst, delivery);
-}
-
 void pbft_unlock_and_act(struct pbft_instance *inst)
 	__releases(&inst->lock)
 {
@@ -268,7 +257,8 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 		pbft_gso_schedule(inst);
 		pbft_monitor_step(inst->monitor, inst->core);
 		update_timer(inst, inst->now);
-		later = sends.count && inst->daemon.added && pbft_app_ahead(inst->core);
+		later = sends.count && inst->daemon.added && inst->daemon.ring &&
+			pbft_app_ahead(inst->core);
 		deliver = !later && pbft_daemon_take(inst, &delivery);
 	}
 	pbft_charge_to(inst->outer_memcg);
@@ -281,7 +271,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 		pbft_daemon_deliver(inst, &delivery);
 	send_all(inst, &sends);
 	if (later)
-		wake_daemon(inst, &delivery);
+		pbft_daemon_fill_ring(inst);
 	local_bh_enable();
 }
 
