@@ -19,9 +19,17 @@ join_all --set Retain=1s
 put_all 20000
 full=$(allocated 1)
 check_is "nothing is returned while the state grows" "$(grep -c 'free pages were returned' log.1)" 0
+mkfifo pipe
+pbftctl snapshot save "$(db 3)" - --timeout 120 >pipe 2>saving &
+pids="$pids $!"
+exec 4<pipe
+[ "$(head -c 100000 <&4 | wc -c)" = 100000 ] || bail "no backup: $(cat saving)"
 put_all 10
-for n in 0 1 2 3; do
+for n in 0 1 2; do
 	check "machine $n returns half of its space, beside other writes" within 240 has_shrunk $n
 done
-check "its state is intact" ctl snapshot save "$(db 1)" backup --timeout 120
+check "a slow backup keeps the space on machine 3" [ "$(allocated 3)" -gt $((full / 2)) ]
+cat <&4 >/dev/null
+check "it returns after the backup" within 240 has_shrunk 3
+check "the state is intact" ctl snapshot save "$(db 1)" backup --timeout 120
 done_testing

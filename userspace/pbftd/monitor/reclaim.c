@@ -89,7 +89,7 @@ static int run(struct pbft_task *t, u64 now)
 	asked = !access(path, F_OK);
 	if (!asked)
 		watch_size(r, st);
-	if (!asked && !r->unasked) {
+	if (!asked && (!r->unasked || pbft_store_has_reader(st))) {
 		r->next = 0;
 		return 0;
 	}

@@ -140,18 +140,26 @@ static int has_reader(const char *line, void *found)
 	return 0;
 }
 
+bool pbft_store_has_reader(const struct pbft_store *st)
+{
+	bool found = false;
+
+	mdb_reader_check(st->env, NULL);
+	mdb_reader_list(st->env, has_reader, &found);
+	return found;
+}
+
 int pbft_store_rewrite(struct pbft_store *st)
 {
 	const int dir = open(st->opts.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	bool readers = false;
+	bool readers;
 	int rc;
 
 	if (dir < 0)
 		return pbft_store_fail(st, "open the directory", errno);
 	unlinkat(dir, "data.new", 0);
 	rc = write_copy(st, dir);
-	mdb_reader_check(st->env, NULL);
-	mdb_reader_list(st->env, has_reader, &readers);
+	readers = pbft_store_has_reader(st);
 	if (!rc && !readers && (renameat(dir, "data.new", dir, "data.mdb") || fsync(dir)))
 		rc = errno;
 	unlinkat(dir, "data.new", 0);

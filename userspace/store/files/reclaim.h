@@ -30,6 +30,8 @@
  * st->err. After -EOPNOTSUPP the store is intact.
  */
 int pbft_store_reclaim(struct pbft_store *st, u64 *next, u64 ns);
+/* Does another process read the database? A backup does, and keeps its pages from becoming free. */
+bool pbft_store_has_reader(const struct pbft_store *st);
 /* Return the bytes that the file takes on the disk. */
 u64 pbft_store_allocated(const struct pbft_store *st);
 
