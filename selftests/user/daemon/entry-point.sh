@@ -18,7 +18,7 @@ enter()
 # answers I PATH STATUS
 answers() { [ "$(curl -s --noproxy '*' -m 60 -o out -w '%{http_code}' "127.0.1.$(($1 + 1)):$port/$2")" = "$3" ]; }
 are_ready() { for m; do within 120 answers "$m" readyz 200 || return; done; }
-is_not_counted() { answers "$1" readyz 503 && grep -q 'No quorum gets' out; }
+is_not_counted() { answers "$1" readyz 503 && grep -q 'does not count' out; }
 reads_secret()
 {
 	unshare -m sh -ec "mount -t tmpfs none secret; install -m 644 app/client.key secret
@@ -54,6 +54,17 @@ check "a replica with a wrong clock is not ready" within 120 is_not_counted 1
 check "wait agrees, and names the clock" within 120 exits 3 clock \
 	pbftctl wait "$(db 1)" --active --voting --synced --timeout 2
 stop 1 && enter 1 && votes 1
+if [ "$(ip -o link | grep -c ,UP)" = 1 ] && nft add table ip cut 2>/dev/null; then
+	nft add chain ip cut in '{ type filter hook prerouting priority -500; }'
+	nft add rule ip cut in ip saddr . ip daddr '{ 127.0.0.3 . 127.0.0.4, 127.0.0.4 . 127.0.0.3 }' drop
+	check "a replica that is cut off from one running peer is not ready" within 120 is_not_counted 2
+	check "nor is that peer" within 120 is_not_counted 3
+	check "the other two are" are_ready 0 1
+	nft delete table ip cut
+	check "all are when the link works again" are_ready 0 1 2 3
+else
+	skip "a broken link" "it needs nft and a network namespace"
+fi
 stop 2 3
 check "a replica without a quorum is not ready" within 120 answers 0 readyz 503
 check "but live" answers 0 livez 200

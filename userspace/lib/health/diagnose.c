@@ -247,6 +247,17 @@ static enum pbft_diagnosis_kind diagnose_stall(const struct pbft_health_query *s
 	return clock_wrong(s, s->self, known, text) ? PBFT_DIAG_CLOCK : PBFT_DIAG_NONE;
 }
 
+/* Return the peers that hear replica @id, and have done so in the later half of its silence here. */
+static u64 hear_instead(const struct pbft_health_query *s, u32 id)
+{
+	u64 set = 0;
+
+	for_each_replica(i, reporting(s))
+		if (s->seen[i].is.age + pbft_health_rx_age(s, i, id) < pbft_health_rx_age(s, s->self, id) / 2)
+			set |= (u64)pbft_health_receives(s, i, id) << i;
+	return set;
+}
+
 /* A peer that answers our queries gets our messages. One that is too old to answer is believed. */
 static bool reaches_quorum(const struct pbft_health_query *s)
 {
@@ -254,6 +265,9 @@ static bool reaches_quorum(const struct pbft_health_query *s)
 	struct pbft_voters v;
 
 	voters_of(s, &v);
+	for_each_replica(i, pbft_all_voters(&v) & ~set & ~reporting(s))
+		if (pbft_has_honest(&v, hear_instead(s, i)))
+			return false;	/* a broken link, which no replica's absence would show */
 	for_each_replica(i, reporting(s) & ~OURS(s, unanswered))
 		if (REPORTED(s, i, h) <= OURS(s, executed))	/* or we do not yet know that we lag */
 			set |= (~REPORTED(s, i, small_only) >> s->self & 1) << i;

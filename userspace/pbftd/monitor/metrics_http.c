@@ -74,7 +74,7 @@ static const char *why_unready(struct pbft_backend *b, bool *undecided)
 	else if (!pbft_health_progressing(&s, s.self))
 		why = "The replica has not committed a batch recently.\n";
 	else if (!d.counts)
-		why = "No quorum gets this replica's votes: pbftctl doctor names the cause.\n";
+		why = "The replica does not count for all of its peers: pbftctl doctor names the cause.\n";
 	else
 		*undecided = REPORTED(&s, s.self, since_commit) >= REPORTED(&s, s.self, since);
 	pbft_nl_instance_free(in);
