@@ -23,10 +23,4 @@ static inline bool pbft_is_relay(u32 client)
 	return client - PBFT_RELAYS <= 0xffff;
 }
 
-/* Is this one of the ids on both sides of the relays', by which daemons submit votes and ticks? */
-static inline bool pbft_is_daemon(u32 client)
-{
-	return client >= PBFT_RELAYS - 0x10000 && !pbft_is_relay(client);
-}
-
 #endif /* PBFT_CORE_BASE_RELAY_IDS_H */

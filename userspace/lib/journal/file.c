@@ -22,40 +22,24 @@ int pbft_journal_file_size(int fd, u64 *bytes)
 	return 0;
 }
 
-static int file_read(void *arg, u64 off, void *buf, u32 len)
+static int transfer(int fd, bool writes, u64 off, void *buf, u32 len)
 {
-	int fd = *(const int *)arg;
-	ssize_t n;
-
-	while (len) {
-		n = pread(fd, buf, len, off);
-		if (n < 0 && errno == EINTR)
-			continue;
+	for (ssize_t n; len; buf += n, off += n, len -= n) {
+		n = TEMP_FAILURE_RETRY(writes ? pwrite(fd, buf, len, off) : pread(fd, buf, len, off));
 		if (n <= 0)
 			return n ? -errno : -EIO;
-		buf += n;
-		off += n;
-		len -= n;
 	}
 	return 0;
 }
 
-static int file_write(void *arg, u64 off, const void *buf, u32 len)
+static int file_read(void *fd, u64 off, void *buf, u32 len)
 {
-	int fd = *(const int *)arg;
-	ssize_t n;
+	return transfer(*(const int *)fd, false, off, buf, len);
+}
 
-	while (len) {
-		n = pwrite(fd, buf, len, off);
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n <= 0)
-			return n ? -errno : -EIO;
-		buf += n;
-		off += n;
-		len -= n;
-	}
-	return 0;
+static int file_write(void *fd, u64 off, const void *buf, u32 len)
+{
+	return transfer(*(const int *)fd, true, off, (void *)buf, len);
 }
 
 static int file_sync(void *arg)
