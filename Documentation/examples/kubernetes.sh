@@ -24,6 +24,16 @@ ready()
 	done
 )
 
+# expire REPLICA...: backdate their bundles, which can then rejoin the cluster but not begin it
+expire()
+(
+	for replica; do
+		bundle=$(kubectl -n kpbft get secret "$replica" -o 'go-template={{.data.bundle | base64decode}}') &&
+			printf '%s\n' "$bundle" | sed '/^# Made at /d; 0,/^$/s//# Made at 1\n/' |
+			secret "$replica" --from-file=bundle=/dev/stdin || exit
+	done
+)
+
 # restart_replicas: replace one pod after another, each only while all are ready
 # shellcheck disable=SC2046 # one word a replica
 restart_replicas()

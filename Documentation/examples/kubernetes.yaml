@@ -20,7 +20,8 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: pbft, namespace: kpbft}
 spec:
-  maxUnavailable: 1
+  # One less than there are replicas. Unlike maxUnavailable, this also counts one that has no pod.
+  minAvailable: 3
   selector:
     matchLabels: {app: pbft}
 ---

@@ -66,6 +66,7 @@ check "the directory of another cluster is refused" fails_with 'another cluster'
 
 lose_volume pbft-1 && within 600 has_events 2 'ready pbft-1-0' && all_ready
 ok $? "a replica that loses its volume in the first epoch returns by itself" || give_up "it is lost"
+check "its bundle could not have begun the cluster again" grep -q 'but not begin one' logs/pbft-1-0
 check "the budget allows an eviction while all are ready" within 600 quiet evict pbft-0-0
 
 follow 'snapshot verify'
@@ -96,7 +97,7 @@ check "the writes go on" writes_go_on
 
 follow 'ready pbft-4'
 check_is "a fifth replica votes" "$(members)" "$(voters 0 1 2 3 4)"
-follow 'sed -i'
+follow 'kubectl apply'
 check_is "another one has left" "$(members)" "$(voters 0 1 2 4)"
 
 all_ready && : >logs/pbft-0-0 && lose_volume pbft-2 && within 600 budget_is 3 &&

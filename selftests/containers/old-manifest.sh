@@ -47,7 +47,7 @@ for n in 3 2 1 0; do
 	follow 'ready pbft'
 	check "the writes go on after replica $n has moved" writes_go_on
 done
-follow 'kubectl delete'
+follow expire
 check "the page has no further command" sh -c '! read -r line' <&3
 
 check_is "the members have the names of their Services" "$(members)" "$(voters 0 1 2 3)"
