@@ -43,6 +43,8 @@ def damage(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> bool
             disk.write(bytes([len(KEY) + 2]))
     monitor.log(f"a record of {victim} is damaged")
     logged = victim.log.stat().st_size
+    # With --check the daemon would refuse to start, as it should.
+    victim.options = [option for option in victim.options if option != "--check"]
     victim.start()
     await_ready(monitor, victim, impaired)
     with operator() as client:
