@@ -14,8 +14,8 @@ ROWS = {"`put`": "write", "`get`, repeated": "repeated read", "`get` of a new ke
 
 
 def paths(page: str, row: str) -> tuple[str, str]:
-    """Return the column "path" of a row: the module's figure, and that of userspace."""
-    found = re.search(rf"^\| {re.escape(row)} \| ([\d.]+)(?:,| \|) ([\d.]+) \|", page, re.M)
+    """Return the path of a row: the module's figure, and that of userspace."""
+    found = re.search(rf"^\| {re.escape(row)} \| ([\d.]+) \| ([\d.]+) \|", page, re.M)
     if not found:
         sys.exit(f"chart.py: the page has no row {row}")
     return found[1], found[2]

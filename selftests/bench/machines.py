@@ -18,6 +18,7 @@ from local import BUILD, Failed
 
 CLIENT = 16     # the meter's number for the clients' machine
 INIT = "ReadOnly=yes StateFormat=2 BatchBytes=65536 InlineMax=16384"
+KINDS = "kernel", "userspace"
 T = TypeVar("T")
 
 
@@ -156,31 +157,38 @@ def table(head: list[str], rows: list[list[str]]) -> list[str]:
 
 def page(loads: list[Load], kernel: dict[str, Result], user: dict[str, Result],
          reads: Optional[tuple[list[float], list[float]]]) -> list[str]:
-    """Return tables in Markdown. Each cell has the module's figure, and then userspace's."""
-    def cells(load: Load, *fields: str, digits: int = 0) -> list[str]:
-        both = kernel[load.name], user[load.name]
-        return [", ".join(f"{getattr(x, field):.{digits}f}" for x in both) for field in fields]
+    """Return the tables of machines.md, and then those of benchmarks.md."""
+    def cells(load: Load, field: str, digits: int) -> list[str]:
+        return [f"{getattr(x[load.name], field):.{digits}f}" for x in (kernel, user)]
 
-    def misses(load: Load) -> str:
-        share = kernel[load.name].misses
-        return "" if share is None else f"{100 * share:.0f} %"
+    def by_kind(wanted: Callable[[Load], bool], **forms: str) -> list[list[str]]:
+        def cell(value: Optional[float], form: str) -> str:
+            return "" if value is None else format(value, form)
+
+        return [[x.title if results is kernel else "", kind,
+                 *(cell(getattr(results[x.name], field), form) for field, form in forms.items())]
+                for x in loads if wanted(x) for kind, results in zip(KINDS, (kernel, user))]
 
     return [
-        *table(["one client", "path", "ratio", "primary", "backup", "checkpoints", "client",
-                "wake-ups", "misses"],
-               [[x.title, *cells(x, "path", digits=1),
-                 f"{kernel[x.name].path / user[x.name].path:.2f}",
-                 *cells(x, "primary", "backup", "thread", "client"),
-                 *cells(x, "wakeups", digits=1), misses(x)] for x in loads if x.alone]),
-        *table(["many clients", "primary", "backup", "busiest thread", "batch"],
-               [[x.title, *cells(x, "primary", "backup", "busiest", "batch")]
-                for x in loads if x.clients > 1]),
-        *table(["one busy client", "primary", "backup", "client", "misses"],
-               [[x.title, *cells(x, "primary", "backup", "client", digits=1), misses(x)]
-                for x in loads if x.shares_messages]),
-        *table(["flushes of 4 to 8 ms", "idle", "beside two writers", "ratio"],
-               [["median `get`, ms", *(f"{k:.2f}, {u:.2f}" for k, u in zip(*reads)),
-                 ", ".join(f"{busy / idle:.2f}" for idle, busy in reads)]] if reads else [])]
+        *table(["operation", *KINDS, "kernel divided by userspace"],
+               [[x.title, *cells(x, "path", 1), f"{kernel[x.name].path / user[x.name].path:.2f}"]
+                for x in loads if x.alone]),
+        *table(["operation", *(f"{who}, {kind}" for who in ("primary", "other replica")
+                               for kind in KINDS)],
+               [[x.title, *cells(x, "primary", 0), *cells(x, "backup", 0)]
+                for x in loads if not x.shares_messages]),
+        *table(["one client", "replicas", "checkpoints, 1000 instructions",
+                "client, 1000 instructions", "wake-ups", "misses"],
+               by_kind(lambda x: x.alone, thread=".0f", client=".0f", wakeups=".1f", misses=".0%")),
+        *table(["many clients", "replicas", "busiest thread, 1000 instructions", "batch"],
+               by_kind(lambda x: x.clients > 1, busiest=".0f", batch=".0f")),
+        *table(["one busy client", "replicas", "primary", "backup", "client", "misses"],
+               by_kind(lambda x: x.shares_messages, primary=".1f", backup=".1f", client=".1f",
+                       misses=".0%")),
+        *table(["flushes of 4 to 8 ms", "median `get` alone, ms", "beside two writers, ms",
+                "ratio"],
+               [[kind, f"{idle:.2f}", f"{busy:.2f}", f"{busy / idle:.2f}"]
+                for kind, (idle, busy) in zip(KINDS, reads or ())])]
 
 
 def roles(options: str) -> list[str]:
@@ -191,10 +199,10 @@ def roles(options: str) -> list[str]:
     for load in ROLE_LOADS:
         free, bound = ([(x[name].primary + 3 * x[name].backup) / 4 for x in both]
                        for name in (load.name, "role-" + load.name))
-        ratios = [a / b for a, b in zip(free, bound)]
-        rows.append([load.title, *(f"{k:.2f}, {u:.2f}" for k, u in (free, bound, ratios))])
-    return table(["one busy client", "a replica, no role", "with a role", "ratio of throughput"],
-                 rows)
+        rows += [[title, kind, f"{a:.2f}", f"{b:.2f}", f"{a / b:.2f}"]
+                 for title, kind, a, b in zip((load.title, ""), KINDS, free, bound)]
+    return table(["one busy client", "replicas", "without a role", "with a role",
+                  "ratio of throughput"], rows)
 
 
 def summary(short: bool) -> list[str]:
