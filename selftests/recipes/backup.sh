@@ -22,7 +22,10 @@ done
 
 hourly && cksum /var/backups/pbft.?? >saved
 ok $? "the line for cron saves a snapshot" messages
-on m1 'systemctl stop pbft@r && rm -r /var/lib/pbft/r'
+sed -n '/^Several of these cases/,/^More/s/^    //p' "$USER_TEST/Documentation/operate/backup.rst" >job
+sh -e job >messages 2>&1 && [ -s m1.backup ]
+ok $? "a stopped replica is saved" messages
+on m1 'rm -r /var/lib/pbft/r'
 ! hourly && cksum /var/backups/pbft.?? | cmp - saved
 ok $? "it fails and keeps that snapshot when m1 has lost its disk" messages
 done_testing

@@ -84,4 +84,11 @@ follow $page 'Back to etcd'
 check "etcd has all values again" is_intact
 application get other >now
 check "it also has the key outside the role" cmp outside now
+
+[ "$values" -lt 10 ] || done_testing
+sed -n '/^Before a second attempt/,/^``/s/^    //p' "$USER_TEST/Documentation/$page" >aside
+sh -e aside >messages 2>&1
+ok $? "the first cluster is put aside" messages
+follow $page 'From etcd' 'Back to etcd'
+check "a second move brings all values too" is_intact
 done_testing
