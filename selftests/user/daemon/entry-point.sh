@@ -19,6 +19,7 @@ enter()
 answers() { [ "$(curl -s --noproxy '*' -m 60 -o out -w '%{http_code}' "127.0.1.$(($1 + 1)):$port/$2")" = "$3" ]; }
 are_ready() { for m; do within 120 answers "$m" readyz 200 || return; done; }
 is_not_counted() { answers "$1" readyz 503 && grep -q 'does not count' out; }
+names_link() { pbftctl doctor "$(db 2)" 2>&1 | grep -qi 'replica 3.*replica 2\|replica 2.*replica 3'; }
 reads_secret()
 {
 	unshare -m sh -ec "mount -t tmpfs none secret; install -m 644 app/client.key secret
@@ -60,6 +61,12 @@ if [ "$(ip -o link | grep -c ,UP)" = 1 ] && nft add table ip cut 2>/dev/null; th
 	check "a replica that is cut off from one running peer is not ready" within 120 is_not_counted 2
 	check "nor is that peer" within 120 is_not_counted 3
 	check "the other two are" are_ready 0 1
+	stop 2 && enter 2 && logs 2 'ready at batch'
+	check "wait notices that right after a restart" exits 3 timeout \
+		pbftctl wait "$(db 2)" --active --voting --synced --timeout 3
+	check "it refers to doctor" within 120 exits 3 'doctor names' \
+		pbftctl wait "$(db 2)" --active --voting --synced --timeout 1
+	check "which names the link" within 120 names_link
 	nft delete table ip cut
 	check "all are when the link works again" are_ready 0 1 2 3
 else

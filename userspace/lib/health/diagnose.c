@@ -250,10 +250,12 @@ static enum pbft_diagnosis_kind diagnose_stall(const struct pbft_health_query *s
 /* Return the peers that hear replica @id, and have done so in the later half of its silence here. */
 static u64 hear_instead(const struct pbft_health_query *s, u32 id)
 {
+	const u64 silence = pbft_health_rx_age(s, s->self, id);
+	const bool never = silence + NSEC_PER_MSEC >= OURS(s, since);	/* it may predate our start */
 	u64 set = 0;
 
 	for_each_replica(i, reporting(s))
-		if (s->seen[i].is.age + pbft_health_rx_age(s, i, id) < pbft_health_rx_age(s, s->self, id) / 2)
+		if (never || s->seen[i].is.age + pbft_health_rx_age(s, i, id) < silence / 2)
 			set |= (u64)pbft_health_receives(s, i, id) << i;
 	return set;
 }

@@ -104,6 +104,8 @@ static void print_timeout(const struct wanted *w, const struct pbft_nl_status *s
 		print_stall_reason(f, "; ", st, &why);
 		if (st->flags & PBFT_F_FETCHING)
 			fputs("; if it fetches one state after another, pause the writers until it votes: peers before 0.3.0 or with StateFormat 1 cannot send it only the changes", f);
+		else if (w->active && w->voting && st->state == PBFT_STATE_UP && !why.kind && !why.counts)
+			fputs("; it does not count for all of its peers: pbftctl doctor names the cause", f);
 		fclose(f);
 	}
 	failed(w->cmd, "%s: timeout; it is %s", w->name, line);
@@ -337,7 +339,7 @@ const struct command cmd_wait = {
 	"  --voting           the replica may vote: it has not lost its votes, or has recovered\n"
 	"  --synced           no state transfer is in progress, the replica has executed up to\n"
 	"                     the stable checkpoint, and no peer is known to have different\n"
-	"                     settings; with --active and --voting, a quorum also gets its votes\n"
+	"                     settings; with --active and --voting, its peers also count it\n"
 	"  --recovered        no recovery is in progress\n"
 	"  --view V           the replica is active in view V or later\n"
 	"  --seq N            batch N has been executed\n"
