@@ -45,6 +45,9 @@ restart_replicas()
 	done
 )
 
+# fit_budget: let the disruption budget in kpbft.yaml keep all of its replicas but one
+fit_budget() { sed -i "s/minAvailable: .*/minAvailable: $(($(grep -c '^# Begin ' kpbft.yaml) - 1))/" kpbft.yaml; }
+
 # refresh: fetch the current cluster file, for this directory and for gateways that start later
 refresh()
 {

@@ -97,6 +97,7 @@ check "the writes go on" writes_go_on
 
 follow 'ready pbft-4'
 check_is "a fifth replica votes" "$(members)" "$(voters 0 1 2 3 4)"
+check_is "the budget keeps four" "$(kubectl get pdb pbft -o 'jsonpath={.spec.minAvailable}')" 4
 follow 'kubectl apply'
 check_is "another one has left" "$(members)" "$(voters 0 1 2 4)"
 
