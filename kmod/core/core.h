@@ -41,7 +41,7 @@ struct pbft_config {
 	 */
 	u32 inline_max;
 	u32 clients_max;	/* maximum number of registered clients */
-	u32 key_reserve;	/* bytes that a key never loses, apart from those for ENDORSEs */
+	u32 key_reserve;	/* bytes that a key never loses, apart from ENDORSEs and READs */
 	u32 client_memory;	/* bytes that all clients' keys may hold beyond their reserves */
 	bool genesis;		/* the cluster has never run, so no earlier votes exist */
 	bool restore;		/* the host will replay the journal through pbft_restore() */

@@ -16,7 +16,8 @@
 /* A key's reserve holds the largest request, with all tables of one client. */
 static u32 reserve_of(const struct pbft_config *cfg)
 {
-	return cfg->key_reserve + cfg->n * PBFT_ENDORSEMENTS_BYTES;
+	return cfg->key_reserve + cfg->n * PBFT_ENDORSEMENTS_BYTES +
+	       pbft_footprint(PBFT_READINGS * sizeof(struct pbft_pending_read));
 }
 
 void pbft_memory_init(struct pbft_core *c)
@@ -39,6 +40,18 @@ static void drop_held_reads(struct pbft_core *c, struct pbft_client *cl)
 		cl->readings[i].since = 0;
 		c->cnt.reads_dropped++;
 	}
+}
+
+/* An executed request that nobody orders again would keep the place of a later one for ever. */
+static void drop_replies(struct pbft_core *c, struct pbft_client *cl)
+{
+	struct pbft_pending *p;
+
+	pbft_replies_free(c, cl);
+	while ((p = pbft_pending_find(cl, cl->pend_session, cl->pend_low)) &&
+	       p->t < pbft_committed_next(cl, cl->pend_session) &&
+	       !pbft_within(c, p->arrived, c->cfg.t_base))
+		pbft_pending_remove(c, cl, p);
 }
 
 /* Drop the newer half of the client's requests, but not the one that the proposer must order. */
@@ -80,7 +93,7 @@ static const struct pbft_client *spared(const struct pbft_client_key *key)
 static void lose(struct pbft_core *c, struct pbft_client *cl, enum loss what)
 {
 	if (what == LOSE_REPLIES)
-		pbft_replies_free(c, cl);
+		drop_replies(c, cl);
 	else if (what == LOSE_READS)
 		drop_held_reads(c, cl);
 	else if (what == LOSE_NEWEST)

@@ -114,6 +114,19 @@ static void test_replies(void)
 	peers_stop(&p);
 }
 
+static void test_repeated(void)
+{
+	start(30);
+	p.core->cfg.client_memory = 0;
+	peers_relay(&p, 2, PEERS_CLIENT, 1, LARGE);
+	peers_relay(&p, 2, PEERS_CLIENT, 2, LARGE);
+	ok(is_pending(PEERS_CLIENT, 2), "an executed request without a cached reply is pending again");
+	p.now += 2 * p.cfg.t_base;
+	peers_request_again(&p, PEERS_CLIENT, 3, LARGE);
+	ok(is_pending(PEERS_CLIENT, 3), "after a timeout it gives way to one for which the client waits");
+	peers_stop(&p);
+}
+
 static void test_idle(void)
 {
 	start(4);
@@ -200,6 +213,7 @@ int main(void)
 	test_requests();
 	test_suspected();
 	test_replies();
+	test_repeated();
 	test_idle();
 	test_reassembly();
 	test_no_memory(1);
