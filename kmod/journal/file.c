@@ -47,15 +47,17 @@ static bool retry_nomem(ssize_t n, unsigned long since)
 	return true;
 }
 
-static int file_io_read(void *arg, u64 off, void *buf, u32 len)
+static int transfer(struct pbft_disk *disk, bool writes, loff_t pos, void *buf, u32 len)
 {
-	struct pbft_disk *disk = arg;
 	unsigned long since = jiffies;
-	loff_t pos = off;
 	ssize_t n;
 
+	/* Check the flags again, because a process that shares the descriptor can change them. */
+	if (writes && disk->file->f_flags & (O_APPEND | O_DIRECT))
+		return -EINVAL;
 	while (len) {
-		n = kernel_read(disk->file, buf, len, &pos);
+		n = writes ? kernel_write(disk->file, buf, len, &pos) :
+			     kernel_read(disk->file, buf, len, &pos);
 		if (retry_nomem(n, since))
 			continue;
 		if (n <= 0)
@@ -66,26 +68,14 @@ static int file_io_read(void *arg, u64 off, void *buf, u32 len)
 	return 0;
 }
 
-static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
+static int file_io_read(void *disk, u64 off, void *buf, u32 len)
 {
-	struct pbft_disk *disk = arg;
-	unsigned long since = jiffies;
-	loff_t pos = off;
-	ssize_t n;
+	return transfer(disk, false, off, buf, len);
+}
 
-	/* Check the flags again, because a process that shares the descriptor can change them. */
-	if (disk->file->f_flags & (O_APPEND | O_DIRECT))
-		return -EINVAL;
-	while (len) {
-		n = kernel_write(disk->file, buf, len, &pos);
-		if (retry_nomem(n, since))
-			continue;
-		if (n <= 0)
-			return n ?: -EIO;
-		buf += n;
-		len -= n;
-	}
-	return 0;
+static int file_io_write(void *disk, u64 off, const void *buf, u32 len)
+{
+	return transfer(disk, true, off, (void *)buf, len);
 }
 
 static void notify_monitor(struct pbft_instance *inst,

@@ -50,10 +50,8 @@ static int write_zeroes(int fd, u64 size)
 	ssize_t n;
 
 	for (u64 at = 0; at < size; at += n) {
-		n = pwrite(fd, zeroes, min_t(u64, sizeof(zeroes), size - at), at);
-		if (n < 0 && errno == EINTR)
-			n = 0;
-		else if (n <= 0)
+		n = TEMP_FAILURE_RETRY(pwrite(fd, zeroes, min_t(u64, sizeof(zeroes), size - at), at));
+		if (n <= 0)
 			return n ? errno : ENOSPC;
 	}
 	return 0;
