@@ -80,6 +80,14 @@ comes_back()
 	crash 3
 }
 
+# Store records, and succeed if replica 3 has written more than FRAMES frames. It writes few while
+# it does not vote, for example because it has left the view alone.
+# shellcheck disable=SC2317 # called by name
+writes_beyond()
+{
+	kv load "$T/later.rec" && field_is 3 frames -gt "$1"
+}
+
 refuses_db()
 {
 	ip netns exec "${NS}3" timeout -k 5 60 pbftd -i "$NAME" --db "$T/$NAME-db3" "$@"
@@ -147,7 +155,8 @@ check "the load completes while the disk silently corrupts writes" wait_load
 agree_suite 0 1 2 3
 disk_well 3
 records "$T/later.rec" 1 20
-check "records are stored after the disk stops corrupting writes" kv load "$T/later.rec"
+check "records are stored after the disk stops corrupting writes" \
+	wait_until writes_beyond $(($(field 3 frames) + 4))
 agree_suite 0 1 2 3
 crash 3
 comes_back "the disk has corrupted writes" 103

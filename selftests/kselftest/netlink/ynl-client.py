@@ -36,6 +36,16 @@ class Socket(socket.socket):
         return data
 
 
+class Family(YnlFamily):    # type: ignore[misc]
+    """Skips the attribute pad, which the ynl of Linux 6.12 cannot decode. Only kernels without
+    fast unaligned access send it, such as User Mode Linux.
+    """
+
+    def _decode(self, attrs: Any, space: str, outer_attrs: Any = None) -> Any:
+        pads = {attr.value for _, attr in self.attr_sets[space].items() if attr["type"] == "pad"}
+        return super()._decode([x for x in attrs if x.type not in pads], space, outer_attrs)
+
+
 def check(name: str, got: object, wanted: object) -> None:
     print(f"{'ok' if got == wanted else 'not ok'} {next(numbers)} - {name}")
     if got != wanted:
@@ -127,7 +137,7 @@ def survey(ynl: Any) -> None:
 
 def main() -> None:
     # This raises an exception if the specification violates the schema.
-    ynl = YnlFamily(sys.argv[1], sys.argv[2])
+    ynl = Family(sys.argv[1], sys.argv[2])
     ynl.sock = Socket(ynl.sock.detach())
     check("each binary attribute has a struct or an element type, or is opaque",
           {name for attributes in ynl.attr_sets.values() for name, attr in attributes.items()
