@@ -339,8 +339,8 @@ STEPS = [
     Step("soak", ALL, "restarts and lost disks with 1 GB, and a small form with kernel replicas",
          # It leaves processors idle at times, but tests that start then slow it down severalfold.
          each(Test("soak", ["sh", "-c", make("soak")], exclusive=True),
-              one("soak-kernel", make("soak-kernel"), vm=True)), "all", "check etcd archives",
-         CODE + "|selftests/soak/"),
+              Test("soak-kernel", ["sh", "-c", make("soak-kernel")], vm=True, exclusive=True)),
+         "all", "check etcd archives", CODE + "|selftests/soak/"),
     Step("soak-return", ALL, "a replica returns during a large deletion and a bulk load",
          each(Test("soak-return-under-load", ["selftests/soak/return-under-load.sh"],
                    exclusive=True)), "userspace", "units", CODE + "|selftests/soak/"),
