@@ -7,7 +7,6 @@
 #include "open_clients.h"
 #include "voter_op.h"
 #include "core/base/packed.h"
-#include "store/cache.h"
 
 static void free_apply(struct pbft_apply *a)
 {
@@ -62,14 +61,7 @@ static const char *const refusals[] = {
 int pbft_execute(struct pbft_store *st, struct pbft_op *op, enum pbft_handler handler, u8 *out)
 {
 	const struct pbft_service_ops *s = pbft_service_of(st);
-	/*
-	 * Flush the store's write-back cache if it is too large or has many deleted keys. Otherwise
-	 * every operation that scans keys would have to step over the deleted ones again.
-	 */
-	const int err = pbft_wcache_enforce_limit(st);
 
-	if (err)
-		return err;
 	op->st = st;
 	op->result = (struct pbft_kv_writer){ out, PBFT_OP_MAX, 0 };
 	if (op->role && pbft_access_refuse(op, handler))

@@ -15,7 +15,6 @@
 #include <stdlib.h>
 #include "execute.h"
 #include "recent.h"
-#include "store/cache.h"
 
 #define ANY	PBFT_RECENT_ANY
 
@@ -164,8 +163,7 @@ int pbft_apply_read(struct pbft_store *st, const struct pbft_read *read,
 	r->op_offered = false;
 	st->apply->read_result.count = 0;
 	st->apply->read_result.bytes.len = 0;
-	ret = pbft_wcache_enforce_limit(st) ?:
-		      pbft_apply_execute_read(st, read, &st->apply->read_result, from);
+	ret = pbft_apply_execute_read(st, read, &st->apply->read_result, from);
 	if (ret <= 0) {
 		r->read_tags.count = 0;
 		return ret;

@@ -75,9 +75,16 @@ static int grow(struct pbft_store *st)
 	return 0;
 }
 
-static void set_value(struct pbft_cached *e, const MDB_val *val)
+static void set_absent(struct pbft_wcache *c, struct pbft_cached *e, bool absent)
 {
-	e->absent = !val;
+	if (e->absent != absent && c->ordered && e->table == PBFT_TABLE_KV)
+		pbft_wcache_order(c, e, !absent);
+	e->absent = absent;
+}
+
+static void set_value(struct pbft_wcache *c, struct pbft_cached *e, const MDB_val *val)
+{
+	set_absent(c, e, !val);
 	e->vlen = val ? val->mv_size : 0;
 	if (e->vlen && val->mv_data)
 		memmove(pbft_cached_value(e).mv_data, val->mv_data, e->vlen);
@@ -101,7 +108,7 @@ static struct pbft_cached *set(struct pbft_store *st, enum pbft_table table, con
 	link = find(c, hash, table, key);
 	old = *link;
 	if (old && old->cap >= vlen) {
-		set_value(old, val);
+		set_value(c, old, val);
 		return old;
 	}
 	e = malloc(sizeof(*e) + ALIGN(key->mv_size, 8) + ALIGN(vlen, 8));
@@ -110,21 +117,26 @@ static struct pbft_cached *set(struct pbft_store *st, enum pbft_table table, con
 		return NULL;
 	}
 	*e = (struct pbft_cached){
-		.hash = hash, .cap = ALIGN(vlen, 8), .klen = key->mv_size, .table = table,
+		.hash = hash, .cap = ALIGN(vlen, 8), .klen = key->mv_size, .table = table, .absent = true,
 	};
 	memcpy(e->data, key->mv_data, e->klen);
-	set_value(e, val);
+	if (old)
+		set_absent(c, old, true);
+	set_value(c, e, val);
 	*link = e;
 	c->bytes += bytes_of(e);
-	c->count += !old;
-	if (c->ordered && table == PBFT_TABLE_KV)
-		pbft_wcache_order(c, e, old);
+	c->count += !old || old->target;
 	if (!old)
 		return e;
-	e->next = old->next;
+	e->next = old->target ? old : old->next;
 	e->dirty = old->dirty;
 	if (e->dirty)
 		c->dirty[e->dirty - 1] = e;
+	/* Scans still need the key of a target, so that stays in the chain as a record of no table. */
+	old->table = PBFT_TABLE_NONE;
+	old->dirty = 0;
+	if (old->target)
+		return e;
 	c->bytes -= bytes_of(old);
 	free(old);
 	return e;
@@ -143,10 +155,12 @@ static void drop(struct pbft_wcache *c, bool all)
 	c->scanned = false;
 	if (c->ordered)
 		c->root = pbft_wcache_unlink_clean(c->root);
-	c->many_tombstones = false;
 	for (u32 i = 0; c->count && i < c->buckets; i++) {
 		for (link = &c->bucket[i]; (e = *link);) {
 			if (e->dirty && !all) {
+				/* A jump may pass a key that is about to leave the cache. */
+				if (e->absent)
+					memset(e->child, 0, sizeof(e->child));
 				link = &e->next;
 				continue;
 			}
@@ -200,48 +214,49 @@ static int change(struct pbft_store *st, enum pbft_table table, const void *key,
 	return savepoint_log(st, table, &k) ?: set_dirty(st, table, &k, val);
 }
 
+/* Move the cached records into LMDB if they are too many. That invalidates pointers to values. */
+static int enforce_limit(struct pbft_store *st)
+{
+	const size_t most = st->opts.background ? BYTES_MAX_BACKGROUND : BYTES_MAX;
+
+	return st->cache.bytes > most ? pbft_store_begin(st) : 0;
+}
+
 int pbft_wcache_replace(struct pbft_store *st, const MDB_val *key, const MDB_val *old, MDB_val *val)
 {
 	const int err = !st->savepoint.held ? 0 :
 			pbft_changes_add(st, &st->savepoint.log, PBFT_TABLE_KV, key, old);
 
-	return err ?: set_dirty(st, PBFT_TABLE_KV, key, val) ?: pbft_wcache_enforce_limit(st);
-}
-
-int pbft_wcache_enforce_limit(struct pbft_store *st)
-{
-	const size_t most = st->opts.background ? BYTES_MAX_BACKGROUND : BYTES_MAX;
-
-	return st->cache.bytes > most || st->cache.many_tombstones ? pbft_store_begin(st) : 0;
+	return err ?: set_dirty(st, PBFT_TABLE_KV, key, val) ?: enforce_limit(st);
 }
 
 int pbft_wcache_put(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
 		   const void *value, u32 vlen)
 {
-	return change(st, table, key, klen, &(MDB_val){ vlen, (void *)value }) ?:
-	       pbft_wcache_enforce_limit(st);
+	return change(st, table, key, klen, &(MDB_val){ vlen, (void *)value }) ?: enforce_limit(st);
 }
 
 int pbft_wcache_reserve(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
 		       MDB_val *val)
 {
 	val->mv_data = NULL;
-	return pbft_wcache_enforce_limit(st) ?: change(st, table, key, klen, val);
+	return enforce_limit(st) ?: change(st, table, key, klen, val);
 }
 
 int pbft_wcache_del(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen)
 {
-	return change(st, table, key, klen, NULL) ?: pbft_wcache_enforce_limit(st);
+	return change(st, table, key, klen, NULL) ?: enforce_limit(st);
+}
+
+struct pbft_cached *pbft_wcache_find(struct pbft_wcache *c, enum pbft_table table, const MDB_val *key)
+{
+	return c->count && is_cached(table) ? *find(c, hash_of(c, key), table, key) : NULL;
 }
 
 int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val *key, MDB_val *val)
 {
-	struct pbft_wcache *c = &st->cache;
-	struct pbft_cached *e;
+	struct pbft_cached *e = pbft_wcache_find(&st->cache, table, key);
 
-	if (!c->count || !is_cached(table))
-		return -EAGAIN;
-	e = *find(c, hash_of(c, key), table, key);
 	if (!e)
 		return -EAGAIN;
 	*val = pbft_cached_value(e);

@@ -14,7 +14,11 @@
 
 struct pbft_cached {
 	struct pbft_cached *next;
-	struct pbft_cached *child[2];	/* children in the treap that orders the keys for scans */
+	/*
+	 * Children in the treap that orders the keys for scans. A deleted key is not in the treap. It
+	 * has NULL here, or a key to which a forward or a backward scan of LMDB may jump (scan.c).
+	 */
+	struct pbft_cached *child[2];
 	u32 hash;
 	u32 vlen, cap;		/* length of the value, and the bytes allocated for it */
 	/* 1 + this record's index in pbft_wcache.dirty, or 0 if the record is unchanged. */
@@ -22,6 +26,7 @@ struct pbft_cached {
 	u16 klen;
 	u8 table;
 	bool absent;
+	bool target;		/* of such a jump */
 	/*
 	 * The key, padded to 8 bytes, and then the value in @cap bytes. The key comes first, so that
 	 * a search usually reads only one cache line of each record that it passes.
@@ -39,8 +44,8 @@ static inline MDB_val pbft_cached_value(struct pbft_cached *e)
 	return (MDB_val){ e->vlen, e->data + ALIGN(e->klen, 8) };
 }
 
-/* Insert @e into the treap that orders the cached keys, in place of @old unless that is NULL. */
-void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, struct pbft_cached *old);
+/* Insert @e into the treap that orders the cached keys, or remove it unless @present. */
+void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, bool present);
 /* Remove the clean records from the treap @t, and return its new root. */
 struct pbft_cached *pbft_wcache_unlink_clean(struct pbft_cached *t);
 
@@ -55,20 +60,15 @@ int pbft_wcache_reserve(struct pbft_store *st, enum pbft_table table, const void
 		       MDB_val *val);
 /* Delete a record. It is not an error if the record does not exist. */
 int pbft_wcache_del(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen);
-/*
- * Look up a record. Return 0, -ENOENT if it is cached as deleted, or -EAGAIN if it is not cached.
- */
+/* Return the cached record, which may be a deleted one, or NULL. */
+struct pbft_cached *pbft_wcache_find(struct pbft_wcache *c, enum pbft_table table, const MDB_val *key);
+/* Look up a record. Return 0, -ENOENT if it is cached as deleted, or -EAGAIN if it is not cached. */
 int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val *key, MDB_val *val);
 /*
  * Read a service's record that is often asked for and rarely exists, and cache its absence. Return 0,
  * -ENOENT or another -errno. No scan may be in progress.
  */
 int pbft_wcache_get_rare(struct pbft_store *st, const MDB_val *key, MDB_val *val);
-/*
- * Move the cached records into LMDB if the cache is too large, or has so many deleted keys that it
- * slows scans down. Like any write, this invalidates pointers to values.
- */
-int pbft_wcache_enforce_limit(struct pbft_store *st);
 
 /* Open the write transaction, and write the changed records to it. The records stay cached. */
 int pbft_wcache_drain(struct pbft_store *st);

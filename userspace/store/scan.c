@@ -7,9 +7,6 @@
 #include "cache.h"
 #include "scan.h"
 
-/* If one step of a scan skips this many deleted keys, the cache is flushed to LMDB afterwards. */
-#define DELETED_MAX	256
-
 static int compare(const MDB_val *a, const MDB_val *b)
 {
 	return pbft_key_cmp(a->mv_data, a->mv_size, b->mv_data, b->mv_size);
@@ -20,33 +17,6 @@ static int compare_cached(struct pbft_cached *e, const MDB_val *key)
 	const MDB_val own = pbft_cached_key(e);
 
 	return compare(&own, key);
-}
-
-void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, struct pbft_cached *old)
-{
-	struct pbft_cached **link = &c->root, **side[2] = { &e->child[0], &e->child[1] }, *t;
-	const MDB_val key = pbft_cached_key(e);
-
-	while ((t = *link) && t != old && (old || t->hash >= e->hash))
-		link = &t->child[compare_cached(t, &key) < 0];
-	*link = e;
-	if (old) {
-		memcpy(e->child, old->child, sizeof(e->child));
-		return;
-	}
-	/*
-	 * @e has taken the place of subtree @t in the treap. Split @t into the keys below and above
-	 * that of @e, which become the two children of @e.
-	 */
-	while (t) {
-		const bool above = compare_cached(t, &key) > 0;
-
-		*side[above] = t;
-		side[above] = &t->child[!above];
-		t = t->child[!above];
-	}
-	*side[0] = NULL;
-	*side[1] = NULL;
 }
 
 /* Join two treaps, where all keys of @low precede those of @high. */
@@ -69,6 +39,29 @@ static struct pbft_cached *join(struct pbft_cached *low, struct pbft_cached *hig
 	return root;
 }
 
+void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, bool present)
+{
+	struct pbft_cached **link = &c->root, **side[2] = { &e->child[0], &e->child[1] }, *t;
+	const MDB_val key = pbft_cached_key(e);
+
+	while ((t = *link) && t != e && (!present || t->hash >= e->hash))
+		link = &t->child[compare_cached(t, &key) < 0];
+	*link = present ? e : join(e->child[0], e->child[1]);
+	/*
+	 * @e has taken the place of subtree @t in the treap. Split @t into the keys below and above
+	 * that of @e, which become the two children of @e. A removed entry gets none.
+	 */
+	while (present && t) {
+		const bool above = compare_cached(t, &key) > 0;
+
+		*side[above] = t;
+		side[above] = &t->child[!above];
+		t = t->child[!above];
+	}
+	*side[0] = NULL;
+	*side[1] = NULL;
+}
+
 struct pbft_cached *pbft_wcache_unlink_clean(struct pbft_cached *t)
 {
 	if (!t)
@@ -84,8 +77,8 @@ static void order_all(struct pbft_wcache *c)
 	c->root = NULL;
 	for (u32 i = 0; c->count && i < c->buckets; i++)
 		for (struct pbft_cached *e = c->bucket[i]; e; e = e->next)
-			if (e->table == PBFT_TABLE_KV)
-				pbft_wcache_order(c, e, NULL);
+			if (e->table == PBFT_TABLE_KV && !e->absent)
+				pbft_wcache_order(c, e, true);
 }
 
 /* Return the cached key that follows @key in the scan's direction, or @key itself if @inclusive. */
@@ -109,13 +102,22 @@ static void move(struct pbft_scan *s, MDB_cursor_op op)
 	s->rc = mdb_cursor_get(s->cur, &s->key, &s->val, op);
 }
 
+/* Move the cursor to the first record >= @key or, in a backward scan, to the last one < @key. */
+static void seek(struct pbft_scan *s, MDB_val key)
+{
+	s->key = key;
+	move(s, key.mv_size ? MDB_SET_RANGE : MDB_FIRST);
+	if (s->backwards && (!s->rc || s->rc == MDB_NOTFOUND))
+		move(s, s->rc ? MDB_LAST : MDB_PREV);
+}
+
 int pbft_scan_start(struct pbft_store *st, struct pbft_scan *s, const MDB_val *from,
 		    bool backwards)
 {
 	MDB_txn *txn;
 	const int err = pbft_store_read_txn(st, &txn);
 
-	*s = (struct pbft_scan){ .st = st, .key = *from, .backwards = backwards };
+	*s = (struct pbft_scan){ .st = st, .backwards = backwards };
 	if (err)
 		return err;
 	s->rc = mdb_cursor_open(txn, st->kv, &s->cur);
@@ -125,9 +127,7 @@ int pbft_scan_start(struct pbft_store *st, struct pbft_scan *s, const MDB_val *f
 		order_all(&st->cache);
 	st->cache.scanned = true;
 	s->cached = following(s, from, !backwards);
-	move(s, from->mv_size ? MDB_SET_RANGE : MDB_FIRST);
-	if (backwards && (!s->rc || s->rc == MDB_NOTFOUND))
-		move(s, s->rc ? MDB_LAST : MDB_PREV);
+	seek(s, *from);
 	return 0;
 }
 
@@ -137,34 +137,69 @@ static bool has_prefix(const MDB_val *key, const MDB_val *prefix)
 				    !memcmp(key->mv_data, prefix->mv_data, prefix->mv_size));
 }
 
+/* Negative if the scan reaches @e before the cursor's record, and 0 if their keys are equal. */
+static int compare_scanned(const struct pbft_scan *s, struct pbft_cached *e)
+{
+	return compare_cached(e, &s->key) * (s->backwards ? -1 : 1);
+}
+
+/*
+ * Move the cursor past the records that the cache has deleted, and return 1 if there were any.
+ *
+ * A queue would pass the same ones in each operation. So each of them learns the last one, to which
+ * later scans jump. All records in between are cached, and remain so until an eviction erases the
+ * jumps. If one of those keys is written again, the scan finds it in the treap.
+ */
+static int skip_deleted(struct pbft_scan *s)
+{
+	struct pbft_cached *first = NULL, **link = &first, *last = NULL, *e;
+
+	while (!s->rc && has_prefix(&s->key, &s->prefix)) {
+		e = pbft_wcache_find(&s->st->cache, PBFT_TABLE_KV, &s->key);
+		if (!e || !e->absent)
+			break;
+		if (last && compare_scanned(s, last) >= 0)
+			return pbft_store_damaged(s->st, "its keys are out of order");
+		last = e;
+		*link = e;
+		link = &e->child[s->backwards];
+		if (*link)
+			seek(s, pbft_cached_key(*link));
+		else
+			move(s, s->backwards ? MDB_PREV : MDB_NEXT);
+	}
+	for (; first != last; first = e) {
+		e = first->child[s->backwards];
+		first->child[s->backwards] = last;
+		last->target = true;
+	}
+	return !!last;
+}
+
 int pbft_scan_next(struct pbft_scan *s, MDB_val *key, MDB_val *val)
 {
-	for (u32 deleted = 0;; deleted++) {
-		struct pbft_cached *e = s->cached;
-		/*
-		 * Negative if the cached key comes next, positive if LMDB's key does, and 0 if they
-		 * are equal.
-		 */
-		int order;
+	struct pbft_cached *e = s->cached;
+	int order, skipped;
 
+	do {
 		if (s->rc && s->rc != MDB_NOTFOUND)
 			return pbft_store_fail(s->st, "list keys", s->rc);
 		if (s->rc && !e)
 			return 0;
-		order = !e ? 1 : s->rc ? -1 : compare_cached(e, &s->key) * (s->backwards ? -1 : 1);
-		*key = order > 0 ? s->key : pbft_cached_key(e);
-		*val = order > 0 ? s->val : pbft_cached_value(e);
-		/* Deleted keys count too, or we would skip all of those that follow the prefix. */
-		if (!has_prefix(key, &s->prefix))
-			return 0;
-		if (order >= 0)
-			move(s, s->backwards ? MDB_PREV : MDB_NEXT);
-		if (order <= 0)
-			s->cached = following(s, key, false);
-		if (order > 0 || !e->absent)
-			return 1;
-		s->st->cache.many_tombstones |= deleted == DELETED_MAX;
-	}
+		order = !e ? 1 : s->rc ? -1 : compare_scanned(s, e);
+		skipped = order > 0 ? skip_deleted(s) : 0;
+	} while (skipped > 0);
+	if (skipped)
+		return skipped;
+	*key = order > 0 ? s->key : pbft_cached_key(e);
+	*val = order > 0 ? s->val : pbft_cached_value(e);
+	if (!has_prefix(key, &s->prefix))
+		return 0;
+	if (order >= 0)
+		move(s, s->backwards ? MDB_PREV : MDB_NEXT);
+	if (order <= 0)
+		s->cached = following(s, key, false);
+	return 1;
 }
 
 void pbft_scan_end(struct pbft_scan *s)

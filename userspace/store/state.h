@@ -156,8 +156,6 @@ struct pbft_wcache {
 	/* A range scan has run since the last cache eviction, so keep the keys sorted. */
 	bool scanned;
 	bool ordered;
-	/* A range scan had to skip many deleted keys, so flush the cache to LMDB. */
-	bool many_tombstones;
 	struct pbft_siphash_key key;	/* random hash key, so clients cannot cause collisions */
 };
 

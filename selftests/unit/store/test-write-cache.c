@@ -16,6 +16,16 @@
 
 static u32 model[KEYS];		/* expected length of each key's value; 0: the key is absent */
 static u8 bytes[20000];
+static __thread u64 moves;	/* of LMDB's cursors */
+
+int __real_mdb_cursor_get(MDB_cursor *cur, MDB_val *key, MDB_val *val, MDB_cursor_op op);
+int __wrap_mdb_cursor_get(MDB_cursor *cur, MDB_val *key, MDB_val *val, MDB_cursor_op op);
+
+int __wrap_mdb_cursor_get(MDB_cursor *cur, MDB_val *key, MDB_val *val, MDB_cursor_op op)
+{
+	moves++;
+	return __real_mdb_cursor_get(cur, key, val, op);
+}
 
 static void must(struct pbft_store *st, int err)
 {
@@ -87,7 +97,13 @@ static void test_random(const char *name, bool summed)
 			model[i] = random() % 3 ? 1 + random() % (n % 8 ? 50 : 19000) : 0;
 			set(st, i, model[i]);
 			set(twin, i, model[i]);
-			if (n % 10 == 0)
+			/* Scans jump over runs of deleted keys, into which later writes then fall. */
+			for (u32 j = i; n % 100 == 0 && j < min_t(u32, i + round * 10, KEYS); j++) {
+				model[j] = 0;
+				set(st, j, 0);
+				set(twin, j, 0);
+			}
+			if (n % 2 == 0)
 				wrong += !reads_right(st, random() % KEYS, random() % 2);
 		}
 		beside += pbft_store_busy(st);
@@ -171,11 +187,82 @@ static void test_bounds(void)
 		most = max(most, st->cache.bytes);
 	}
 	ok(most <= 32 << 20, "the cache does not grow without a commit");
-	memset(model, 0, sizeof(model));
-	for (u32 i = 0; i < 2500; i++)
+	pbft_store_close(st);
+}
+
+/* Return the first key that a scan from @from finds, or U32_MAX. */
+static u32 first_key(struct pbft_store *st, u32 from, bool backwards)
+{
+	struct pbft_scan scan;
+	MDB_val k, v;
+	u8 key[4];
+
+	pbft_be32(key, from);
+	must(st, pbft_scan_start(st, &scan, &(MDB_val){ 4, key }, backwards));
+	from = pbft_scan_next(&scan, &k, &v) == 1 ? pbft_be32_get(k.mv_data) : U32_MAX;
+	pbft_scan_end(&scan);
+	return from;
+}
+
+/* A queue deletes its first key again and again, while the thread commits a checkpoint. */
+static void test_queue(bool backwards)
+{
+	struct pbft_store *st = test_store(backwards ? "stack" : "queue", 0);
+	const u32 count = 3000, start = backwards ? count : 0;
+	u32 wrong = 0;
+
+	st->opts.background = true;
+	for (u32 i = 0; i < count; i++)
+		set(st, i, 1);
+	must(st, pbft_store_commit(st) ?: pbft_store_begin(st) ?: pbft_store_commit(st));
+	st->head.seq++;
+	must(st, pbft_store_checkpoint_start(st));
+	moves = 0;
+	for (u32 n = 0; n < count; n++) {
+		const u32 i = backwards ? count - 1 - n : n;
+
+		wrong += first_key(st, start, backwards) != i;
 		set(st, i, 0);
-	ok(reads_right(st, 0, false) && !pbft_wcache_enforce_limit(st) && !st->cache.count,
-	   "deleted keys do not slow down more than one scan");
+	}
+	/* Half of these keys have never been in the database. */
+	for (u32 i = count; i < 2 * count; i++)
+		set(st, i, 0);
+	for (u32 i = 0; i < 2 * count; i++)
+		wrong += first_key(st, i, false) != U32_MAX || first_key(st, i, true) != U32_MAX;
+	ok(!wrong, "scans %s find the ends of a queue", backwards ? "backwards" : "forwards");
+	ok(pbft_store_busy(st) && !st->txn, "deleted keys never make them wait for the commit thread");
+	ok(moves < 8 * 5 * count, "deleted keys do not slow down more than one scan: %llu moves for %u",
+	   (unsigned long long)moves, 5 * count);
+	/* Longer values replace the entries to which the scans have learned to jump. */
+	for (u32 i = 0; i < count; i += count - 1) {
+		set(st, i, 100);
+		set(st, i, 200);
+	}
+	ok(first_key(st, 1, false) == count - 1 && !first_key(st, count - 1, true),
+	   "scans find the keys that return at both ends of the deleted ones");
+	pbft_store_close(st);
+}
+
+/* A flipped bit can turn a record's key into an earlier one, from which jumps would go in a circle. */
+static void test_disorder(void)
+{
+	struct pbft_store *st = test_store("disorder", 0);
+	struct pbft_scan scan;
+	MDB_val k = { 4, "\0\0\0\7" }, v;
+	MDB_cursor *cur;
+
+	for (u32 i = 0; i < 10; i++)
+		set(st, i, 1);
+	must(st, pbft_store_begin(st) ?: mdb_cursor_open(st->txn, st->kv, &cur) ?:
+		 mdb_cursor_get(cur, &k, &v, MDB_SET_KEY));
+	((u8 *)k.mv_data)[3] ^= 4;
+	mdb_cursor_close(cur);
+	for (u32 i = 0; i < 10; i++)
+		set(st, i, 0);
+	must(st, pbft_scan_start(st, &scan, &(MDB_val){ 0, "" }, false));
+	ok(pbft_scan_next(&scan, &k, &v) == -EIO && st->met_damage,
+	   "a scan reports deleted keys that are out of order as damage");
+	pbft_scan_end(&scan);
 	pbft_store_close(st);
 }
 
@@ -189,11 +276,15 @@ static void test_prefix(void)
 
 	set(st, 255, 1);
 	for (u32 i = 256; i < 2000; i++)
+		set(st, i, 1);
+	must(st, pbft_store_commit(st));
+	for (u32 i = 256; i < 2000; i++)
 		set(st, i, 0);
+	moves = 0;
 	must(st, pbft_scan_start(st, &scan, &prefix, false));
 	scan.prefix = prefix;
-	ok(pbft_scan_next(&scan, &k, &v) == 1 && !pbft_scan_next(&scan, &k, &v) &&
-	   !st->cache.many_tombstones, "a scan does not visit the deleted keys behind its prefix");
+	ok(pbft_scan_next(&scan, &k, &v) == 1 && !pbft_scan_next(&scan, &k, &v) && moves < 4,
+	   "a scan does not visit the deleted keys behind its prefix");
 	pbft_scan_end(&scan);
 	pbft_store_close(st);
 }
@@ -240,6 +331,9 @@ int main(int argc, char **argv)
 	test_signal();
 	test_trim();
 	test_bounds();
+	test_queue(false);
+	test_queue(true);
+	test_disorder();
 	test_prefix();
 	test_failure();
 	return done_testing();
