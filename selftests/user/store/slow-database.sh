@@ -7,6 +7,7 @@
 puts() { "$bin/pbft-bench" -c cluster.conf --keys keys --clients 101 -w put --warmup 0 -n "$1" >bench 2>&1; }
 fresh() { rm -f "status.$1" && within 120 test -s "status.$1" && field "$1" "$2"; }
 has_full_window() { at_least 2 last_exec $(($(field 2 h) + 16)) && fresh 0 view >/dev/null; }
+answers_after() { [ "$(date +%s)" -gt "$1" ] && fresh 0 view >/dev/null; }
 
 # Without journals, only the database is flushed.
 new_cluster Window=16 CheckpointInterval=8 Timeout=60s
@@ -18,6 +19,11 @@ touch hang.0 hang.1
 hung_at=$(fresh 1 last_exec)
 puts 40 &
 check "two databases that hang fill the window, and the primary still answers" within 120 has_full_window
+# pbftctl compact asks with this file. The daemon looks for it once a second.
+touch db.0/compact
+asked=$(date +%s)
+check "a request to return free space does not make it wait for its commit" \
+	within 120 answers_after $((asked + 2))
 rm hang.0
 check "the requests go on when one disk returns" wait $!
 check "the other replica does not pass a checkpoint that it has not taken" \

@@ -93,7 +93,7 @@ static int run(struct pbft_task *t, u64 now)
 		r->next = 0;
 		return 0;
 	}
-	ret = (asked ? pbft_store_commit(st) : awaits_checkpoints(t, r)) ?:
+	ret = (!asked ? awaits_checkpoints(t, r) : st->txn ? pbft_store_commit(st) : 0) ?:
 	      pbft_store_reclaim(st, &r->next, STEP);
 	if (ret > 0) {
 		t->due = now_ns() + (r->seq == st->head.seq && !r->checkpoints ? IDLE_PAUSE : PAUSE);
