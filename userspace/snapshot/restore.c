@@ -254,7 +254,7 @@ static int record(struct pbft_snap_consumer *c, const struct pbft_snap_entry *en
 		if (pbft_be32_get(e->key) != PBFT_SESSION_SERVICE)
 			return 0;
 		__set_bit(entry->page, r->st->dirty);
-		return store_failed(r, pbft_page_install_entry(r->st, entry->page, e, NULL));
+		return store_failed(r, pbft_page_install_entry(r->st, entry->page, e));
 	}
 	if (e->klen > PBFT_LEAF_KEY_MAX - 2 || e->vlen > PBFT_KV_VALUE_MAX)
 		return pbft_snap_fail(r->err, -EBADMSG,

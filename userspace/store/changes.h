@@ -74,9 +74,6 @@ struct pbft_patch {
 };
 
 struct pbft_patches {
-	int fd;				/* -1 until it is needed */
-	bool kept;			/* an interrupted installation needs the file */
-	u64 end;
 	struct pbft_patch page[PBFT_TREE_SPACE_PAGES];
 };
 
@@ -87,10 +84,7 @@ struct pbft_install;
 /* Write the patch of @page to the open transaction. Return 0, or -errno with st->err. */
 int pbft_patch_install(struct pbft_install *in, u32 page);
 
-/* These are in replace/stage.c. The first returns the descriptor of the file, or -1 with errno. */
-int pbft_patches_open(const struct pbft_store *st, int flags);
 int pbft_patches_prepare(struct pbft_store *st);
-void pbft_patches_unlink(const struct pbft_store *st);
 void pbft_patches_free(struct pbft_store *st);
 
 #endif /* PBFT_STORE_CHANGES_H */

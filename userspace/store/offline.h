@@ -9,7 +9,7 @@
 #define PBFT_STORE_LOCK		"pbftd.lock"
 #define PBFT_CHECKPOINTS_FILE	"checkpoints"	/* ids of recent checkpoints (snapshot/attest.h) */
 #define PBFT_LEASE_CLOCK_FILE	"lease-clock"	/* see pbftd/votes/ticker_file.c */
-#define PBFT_CHANGES_FILE	"changes"	/* fetched, but not installed (changes.h) */
+#define PBFT_FETCHED_FILE	"fetched"	/* but not installed yet (replace/stage.c) */
 #define PBFT_RETENTION_FILE	"retention"	/* see pbftd/votes/retention.c */
 
 /* Value of pbft_store_opts.self: the database belongs to the first replica that opens it. */

@@ -552,8 +552,7 @@ static int install_reply(void *arg, const struct reply_head *head, const u8 *dat
 	return 0;
 }
 
-int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
-			    const u8 *digest)
+int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e)
 {
 	struct install in = { .st = st };
 	struct pbft_session_rec rec;
@@ -564,9 +563,9 @@ int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_p
 
 	pbft_leaf_key(&lk, page, e->key, e->klen);
 	if (pbft_tree_page_space(page) == PBFT_SPACE_KV) {
-		if (!digest && !st->summed)
+		if (!st->summed)
 			pbft_value_digest(&vhash, e->value, e->vlen);
-		memcpy(leaf.vhash, digest ?: vhash.b, sizeof(leaf.vhash));
+		memcpy(leaf.vhash, vhash.b, sizeof(leaf.vhash));
 		leaf.vlen = cpu_to_le32(e->vlen);
 		return pbft_store_put(st, st->kv, e->key, e->klen, e->value,
 				      e->vlen) ?:

@@ -24,8 +24,7 @@ bool pbft_known_entry(struct pbft_store *st, u32 page, const struct pbft_page_en
  */
 int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tree_node *want,
 			   const void *data, u64 len);
-/* Write one entry of a fetched page. @digest is its value's digest, or NULL to compute it. */
-int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
-			    const u8 *digest);
+/* Write one entry of a fetched page. */
+int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e);
 
 #endif /* PBFT_STORE_PAGE_REUSE_H */

@@ -240,15 +240,11 @@ struct pbft_store {
 	void (*free_apply)(struct pbft_apply *apply);
 	/* The membership, as of the last batch or pbft_apply_members(). */
 	struct pbft_members members;
-	bool staged[PBFT_TREE_PAGES];
+	/* Pages that state transfer has fetched but not installed yet, mapped from their file. */
+	const u8 *staged[PBFT_TREE_PAGES];
 	struct pbft_tree_node stage_node[PBFT_TREE_PAGES];
-	/*
-	 * Pages that state transfer has fetched but not installed yet. Each buffer holds the
-	 * encoded page, followed by the page's index.
-	 */
-	u8 *held[PBFT_TREE_PAGES];
-	u64 held_bytes;
-	u8 *mapped[PBFT_TREE_PAGES];	/* other such pages, in temporary files */
+	u64 stage_off[PBFT_TREE_PAGES], stage_end;
+	int stage_fd;			/* -1 until it is needed */
 	struct pbft_patches *patches;	/* fetched changes of pages (changes.h), or NULL */
 	struct pbft_pin pins[PBFT_PINS];
 	u64 serving_until;	/* a peer is taken to be catching up until then */

@@ -243,36 +243,11 @@ int pbft_scratch_file(struct pbft_store *st);
 int pbft_store_update_tree(struct pbft_store *st);
 /* Bring st->tree up to date and commit, unless there is nothing to write. */
 int pbft_store_commit_tree(struct pbft_store *st);
-/*
- * Store a fetched and verified page in the database until pbft_store_install() needs it. A page
- * that is staged like this survives a restart.
- */
+/* Keep a fetched and verified page until pbft_store_install(), also across a restart. */
 int pbft_store_stage(struct pbft_store *st, u32 page,
 		     const struct pbft_tree_node *node, const void *data);
-/*
- * Keep a fetched page in memory until pbft_store_install(). @sum holds the results of the page's
- * verification, which has just succeeded. Return true if the store has taken over the malloc'd
- * *@data, or false if its memory budget is used up.
- */
-bool pbft_store_stage_in_memory(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
-				u8 **data, const struct pbft_page_sum *sum);
-/*
- * Keep a fetched page that is too large for the database in its buffer from pbft_scratch_alloc(),
- * which the store takes over. Return false, and do nothing, for a smaller page.
- */
-bool pbft_store_stage_large(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
-			    u8 **data);
-/* Move the fetched pages that are kept in memory into the open transaction. */
-int pbft_store_spill(struct pbft_store *st);
-/*
- * Get a page that was fetched but is not installed yet. Return 0, -EAGAIN if it has been lost and
- * must be fetched again, or another -errno.
- */
-int pbft_store_staged(struct pbft_store *st, u32 page, const u8 **data);
-/* Forget all fetched pages that wait to be installed, without touching the database. */
-void pbft_store_reset_staged(struct pbft_store *st);
-/* Delete the staged pages, because the state transfer that fetched them was abandoned. */
-int pbft_store_unstage(struct pbft_store *st);
+/* Delete the staged pages and the patches, because their transfer has ended or was abandoned. */
+void pbft_store_unstage(struct pbft_store *st);
 /*
  * Do we already have @page with the contents that @want describes, either in the local state or
  * fetched or patched but not installed yet? Call pbft_store_update_tree() first, because a local

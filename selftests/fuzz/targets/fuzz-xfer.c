@@ -224,7 +224,7 @@ static void call(struct run *r, u8 op)
 		break;
 	default:
 		if (op & 16)
-			fuzz_check(!pbft_xfer_cancel(r->fetcher.x), "%s", r->fetcher.st->err);
+			pbft_xfer_cancel(r->fetcher.x);
 	}
 }
 

@@ -321,7 +321,7 @@ static void test_forged(void)
 
 	add_unchanged(&changes, 0);
 	ok(verdict(&changes, changes.len - 1) == -EBADMSG, "a truncated change is refused");
-	ok(!verdict(&changes, changes.len) && !st->patches->end,
+	ok(!verdict(&changes, changes.len) && !st->stage_end,
 	   "a key that has not changed is accepted, but not kept");
 	add_unchanged(&changes, 0);
 	ok(verdict(&changes, changes.len) == -EBADMSG, "a repeated key is refused");

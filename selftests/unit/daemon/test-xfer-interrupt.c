@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Interrupts a catch-up at each of its durable writes, by a kill, a power cut and a full disk. LMDB's
- * commits are atomic, so those writes are the commits and the flushes of the fetched changes.
+ * commits are atomic, so those writes are the commits, and the flushes and the removal of the file
+ * with what was fetched. That file is also torn, as a power cut may leave it before its flush.
  */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "../kvstore.h"
@@ -18,7 +21,7 @@
 #define MISSED	7000	/* so many that the installation takes several commits */
 #define SIZE	1200
 #define LIMIT	(600000 * MS)
-#define CHANGES	"copy/" PBFT_CHANGES_FILE
+#define FETCHED	"copy/" PBFT_FETCHED_FILE
 
 enum fault { KILL, POWER_CUT, DISK_FULL, FAULTS };
 enum { COMPLETED, INTERRUPTED, FAILED };
@@ -26,11 +29,13 @@ enum { COMPLETED, INTERRUPTED, FAILED };
 static const char *const names[] = { "a kill", "a power cut", "a full disk" };
 static enum fault fault;
 static int writes_left = -1;
-static bool flushed;
+static bool flushed, whole_pages;
 
 int __real_mdb_txn_commit(MDB_txn *txn);
 int __wrap_mdb_txn_commit(MDB_txn *txn);
 int __wrap_fsync(int fd);
+int __real_unlink(const char *path);
+int __wrap_unlink(const char *path);
 
 /* Return whether this write fails, unless the process ends before it. */
 static bool write_fails(void)
@@ -40,7 +45,7 @@ static bool write_fails(void)
 		return false;
 	}
 	if (fault == POWER_CUT && !flushed)
-		unlink(test_path(CHANGES));
+		__real_unlink(test_path(FETCHED));
 	if (fault != DISK_FULL)
 		_exit(INTERRUPTED);
 	return true;
@@ -65,6 +70,13 @@ int __wrap_fsync(int fd)
 	return 0;
 }
 
+int __wrap_unlink(const char *path)
+{
+	if (fault != DISK_FULL)
+		write_fails();
+	return __real_unlink(path);
+}
+
 static void fill(struct pbft_store *st, u32 keys, u8 version)
 {
 	struct pbft_digest root;
@@ -80,6 +92,8 @@ static int catch_up(int writes)
 	bool done;
 
 	network(src, st);
+	if (whole_pages)
+		serve_no_changes();
 	writes_left = writes;
 	flushed = false;
 	done = fetch(src, st, LIMIT);
@@ -119,23 +133,97 @@ static int interrupt(int writes)
 	return system(command) ? FAILED : in_child(catch_up, writes);
 }
 
-/* Open the copy, and return its last batch if it is intact and has left no file behind. */
-static u64 intact_at(void)
+static u64 file_size(void)
+{
+	struct stat file;
+
+	return stat(test_path(FETCHED), &file) ? 0 : file.st_size;
+}
+
+/*
+ * Open the copy, and return its last batch if it is intact. Only the state of batch @old may have
+ * left a file behind, which ends with a staged page.
+ */
+static u64 intact_at(u64 old)
 {
 	struct pbft_store *st = test_store("copy", 1);
-	const u64 seq = pbft_store_verify(st) || !access(test_path(CHANGES), F_OK) ? U64_MAX : st->head.seq;
+	const bool tidy = st->head.seq == old ? file_size() == st->stage_end : !file_size();
+	const u64 seq = tidy && !pbft_store_verify(st) ? st->head.seq : U64_MAX;
 
 	pbft_store_close(st);
 	return seq;
 }
 
-int main(void)
+/* Continue the copy's catch-up, and return how many pages that fetches, or U64_MAX. */
+static u64 pages_to_finish(void)
 {
-	struct pbft_store *src, *st;
-	u64 before, after, seq;
+	struct pbft_store *src = test_store("src", 0), *st = test_store("copy", 1);
+	u64 pages;
+
+	network(src, st);
+	serve_no_changes();
+	pages = fetch(src, st, LIMIT) && same_state(src, st) ? pbft_xfer_stats(peers[0].x)->pages : U64_MAX;
+	network_end();
+	pbft_store_close(src);
+	pbft_store_close(st);
+	return pages;
+}
+
+/* Overwrite the file with zeros at a random place in its second half. */
+static bool lose_block(void)
+{
+	static const u8 zeros[4096];
+	const u64 half = file_size() / 2;
+	FILE *f = fopen(test_path(FETCHED), "r+");
+
+	return f && !fseek(f, half + random() % half, SEEK_SET) && fwrite(zeros, sizeof(zeros), 1, f) &&
+	       !fclose(f);
+}
+
+/* At the first write all pages have arrived, but nothing is flushed. */
+static void test_torn_file(void)
+{
+	fault = KILL;
+	ok(interrupt(0) == INTERRUPTED && !pages_to_finish(), "a kill loses no fetched page");
+	ok(interrupt(0) == INTERRUPTED && !truncate(test_path(FETCHED), file_size() - 1) &&
+	   pages_to_finish() == 1, "a torn page is fetched again, and no other");
+	for (int i = 0; i < 3; i++)
+		ok(interrupt(0) == INTERRUPTED && lose_block() &&
+		   pages_to_finish() < PBFT_TREE_SPACE_PAGES * 2 / 3,
+		   "a lost block costs at most the pages that follow it");
+}
+
+static void test_each_write(u64 before, u64 after)
+{
 	int writes, outcome, partly = 0;
 
+	diag("fetching %s", whole_pages ? "whole pages" : "changes");
+	for (fault = KILL; fault < FAULTS; fault++) {
+		for (writes = 0; (outcome = interrupt(writes)) == INTERRUPTED; writes++) {
+			const u64 seq = intact_at(before);
+
+			ok(seq == before || seq == after, "%s at write %d leaves the %s state",
+			   names[fault], writes, seq == after ? "new" : "old");
+			partly = partly ?: seq == after ? writes : 0;
+		}
+		ok(outcome == COMPLETED && partly, "those were all writes, and some were between two commits");
+	}
+	fault = DISK_FULL;
+	ok(interrupt(partly) == INTERRUPTED && in_child(start, 1) == INTERRUPTED &&
+	   intact_at(before) == after, "a start on a disk that is still full loses nothing");
+	ok(interrupt(partly) == INTERRUPTED && !truncate(test_path(FETCHED), 100) && !intact_at(before),
+	   "the state is erased only if what was fetched is lost");
+}
+
+int main(int argc, char **argv)
+{
+	const unsigned int seed = argc > 1 ? atoi(argv[1]) : time(NULL);
+	struct pbft_store *src, *st;
+	u64 before, after;
+
 	test_begin();
+	diag("seed %u", seed);
+	srandom(seed);
 	test_summed = true;
 	src = test_store("src", 0);
 	st = test_store("lagging", 1);
@@ -146,19 +234,9 @@ int main(void)
 	after = src->head.seq;
 	pbft_store_close(src);
 	pbft_store_close(st);
-	for (fault = KILL; fault < FAULTS; fault++) {
-		for (writes = 0; (outcome = interrupt(writes)) == INTERRUPTED; writes++) {
-			seq = intact_at();
-			ok(seq == before || seq == after, "%s at write %d leaves the %s state",
-			   names[fault], writes, seq == after ? "new" : "old");
-			partly = partly ?: seq == after ? writes : 0;
-		}
-		ok(outcome == COMPLETED && partly, "those were all writes, and some were between two commits");
-	}
-	fault = DISK_FULL;
-	ok(interrupt(partly) == INTERRUPTED && in_child(start, 1) == INTERRUPTED && intact_at() == after,
-	   "a start on a disk that is still full loses nothing");
-	ok(interrupt(partly) == INTERRUPTED && !truncate(test_path(CHANGES), 100) && !intact_at(),
-	   "the state is erased only if the fetched changes are lost");
+	test_each_write(before, after);
+	whole_pages = true;
+	test_each_write(before, after);
+	test_torn_file();
 	return done_testing();
 }

@@ -8,6 +8,7 @@
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "../kvstore.h"
 #include "../pages.h"
@@ -83,11 +84,35 @@ static int transfer(struct pbft_store *src)
 
 		if (!pbft_store_has_page(sink, i, &s->tree.page[i]))
 			err = test_encode(src, &s->view, i, false, &data, &len) ?:
-			      pbft_store_stage(sink, i, &s->tree.page[i], data) ?:
-			      i % 64 ? 0 : pbft_store_commit(sink);
+			      pbft_store_stage(sink, i, &s->tree.page[i], data);
 		free(data);
 	}
 	return err ?: pbft_store_install(sink, &s->tree, &src->head);
+}
+
+/* Return the length of the file of "sink", in percent of that of @src. */
+static u32 file_percent(struct pbft_store *src)
+{
+	struct stat ours, theirs;
+	int fd;
+
+	if (mdb_env_get_fd(sink->env, &fd) || fstat(fd, &ours) ||
+	    mdb_env_get_fd(src->env, &fd) || fstat(fd, &theirs))
+		return U32_MAX;
+	return 100 * ours.st_size / theirs.st_size;
+}
+
+/* The source has only been filled, so its file is as short as a peer's can be. */
+static void test_space(struct pbft_store *src)
+{
+	int err;
+
+	sink = test_store("outdated", 1);
+	fill(sink, 0, 120 * MB, 9);
+	err = transfer(src);
+	ok(!err && same_state(src, sink) && file_percent(src) <= 150,
+	   "a replica that has replaced every value has %u percent of a peer's file", file_percent(src));
+	pbft_store_close(sink);
 }
 
 static void test_memory(struct pbft_store *src)
@@ -100,6 +125,7 @@ static void test_memory(struct pbft_store *src)
 	ok(fetch(src, sink, 600000 * MS) && same_state(src, sink), "120 MB are fetched: %s",
 	   sink->err);
 	network_end();
+	ok(file_percent(src) <= 150, "the file then has %u percent of a peer's", file_percent(src));
 	pbft_store_close(sink);
 	sink = test_store("installs", 1);
 	peak = 0;
@@ -304,6 +330,7 @@ int main(void)
 	test_begin();
 	src = test_store("source", 0);
 	fill(src, 0, 120 * MB, 1);
+	test_space(src);
 	test_memory(src);
 	test_replacement(src);
 	test_interruption(src);

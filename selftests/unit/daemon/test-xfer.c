@@ -193,7 +193,8 @@ static void test_overtaken(struct pbft_store *src)
 	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
 	for (i = 0; i < 5; i++)
 		step();
-	ok(!pbft_xfer_cancel(peers[0].x), "a fetch can be canceled");
+	pbft_xfer_cancel(peers[0].x);
+	ok(!pbft_xfer_active(peers[0].x) && st->stage_fd < 0, "a fetch can be canceled");
 	test_fill(st, src->head.seq, 1);
 	for (i = 0; i < 100; i++)
 		step();

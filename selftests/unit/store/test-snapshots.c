@@ -374,16 +374,11 @@ static void stage(struct pbft_store *st, struct pbft_snapshot *s, bool bad)
 		last = i;
 	}
 	if (bad) {
-		u8 key[2], *bytes;
-		MDB_val v;
+		const u64 at = st->stage_node[last].size - 1;
+		const u8 flipped = st->staged[last][at] ^ 1;
 
-		pbft_be16(key, last);
-		pbft_store_get(st, st->txn, st->stage, key, sizeof(key), &v);
-		bytes = malloc(v.mv_size);
-		memcpy(bytes, v.mv_data, v.mv_size);
-		bytes[v.mv_size - 1] ^= 1;
-		pbft_store_put(st, st->stage, key, sizeof(key), bytes, v.mv_size);
-		free(bytes);
+		if (pwrite(st->stage_fd, &flipped, 1, st->stage_off[last] + at) != 1)
+			printf("Bail out! the staged page cannot be changed\n");
 	}
 }
 

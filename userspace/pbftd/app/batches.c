@@ -212,8 +212,8 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 		null_apply(app, head->seq, count);
 		return;
 	}
-	if (app->xfer && pbft_xfer_active(app->xfer))
-		check_store(app, pbft_xfer_cancel(app->xfer));
+	if (app->xfer)
+		pbft_xfer_cancel(app->xfer);
 	if (app->xfer && count)
 		pbft_xfer_account_work(app->xfer);
 	app->fetch.wanted = false;

@@ -444,12 +444,12 @@ void pbft_xfer_stop(struct pbft_xfer *x)
 	x->single = false;
 }
 
-int pbft_xfer_cancel(struct pbft_xfer *x)
+void pbft_xfer_cancel(struct pbft_xfer *x)
 {
 	if (!x->active)
-		return 0;
+		return;
 	pbft_xfer_stop(x);
-	return pbft_store_unstage(x->st);
+	pbft_store_unstage(x->st);
 }
 
 int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,

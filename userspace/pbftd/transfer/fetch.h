@@ -91,7 +91,7 @@ void pbft_xfer_page_stop(struct pbft_xfer *x);
  * Abandon the transfer and delete the fetched pages. Call this when the replica resumes executing
  * batches on its own state, and so no longer needs the fetched one.
  */
-int pbft_xfer_cancel(struct pbft_xfer *x);
+void pbft_xfer_cancel(struct pbft_xfer *x);
 /* Stop fetching, but keep the fetched pages for a later transfer. */
 void pbft_xfer_stop(struct pbft_xfer *x);
 int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,

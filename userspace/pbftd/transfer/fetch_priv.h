@@ -39,8 +39,6 @@
  * checkpoints.
  */
 #define XFER_LATE	2
-#define XFER_STAGE_GROUP	64	/* commit after writing this many fetched pages */
-#define XFER_STAGE_BYTES	(16ull << 20)	/* commit after this many bytes of fetched pages */
 /* The level of jobs and cache entries for a page's changes. Datagrams have the page's level. */
 #define XFER_CHANGES_LEVEL	6
 /* The tree does not give the size of a page's changes, so they begin with it, as le32. */
@@ -180,8 +178,6 @@ struct pbft_xfer {
 	u64 rtt;
 	u64 lost_at;		/* when a request last had to be repeated; 0: never */
 	u64 job_bytes;
-	u32 staged;		/* fetched pages written since the last commit */
-	u64 staged_bytes;
 	u32 damaged;		/* damaged local pages found during this transfer */
 	struct xfer_job jobs[XFER_JOBS];
 

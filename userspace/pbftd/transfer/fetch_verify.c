@@ -42,23 +42,6 @@ static int deliver_page(struct pbft_xfer *x, struct xfer_job *j)
 	return err;
 }
 
-static int stage_page(struct pbft_xfer *x, struct xfer_job *j)
-{
-	const struct pbft_tree_node *want = &x->target.page[j->index];
-	int err;
-
-	if (pbft_store_stage_in_memory(x->st, j->index, want, &j->buf, &x->st->sum) ||
-	    pbft_store_stage_large(x->st, j->index, want, &j->buf))
-		return 0;
-	err = pbft_store_stage(x->st, j->index, want, j->buf);
-	x->staged_bytes += want->size;
-	if (err || (++x->staged < XFER_STAGE_GROUP && x->staged_bytes < XFER_STAGE_BYTES))
-		return err;
-	x->staged = 0;
-	x->staged_bytes = 0;
-	return pbft_store_commit(x->st);
-}
-
 static int receive_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	const struct pbft_tree_node *want = &x->target.page[j->index];
@@ -71,7 +54,7 @@ static int receive_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	if (!err && x->single)
 		return deliver_page(x, j);
 	x->stats.pages += !err;
-	return err ?: stage_page(x, j) ?:
+	return err ?: pbft_store_stage(x->st, j->index, want, j->buf) ?:
 	       want->summed ? pbft_patch_staged(x->st, j->index, x->head.seq, &sum) : 0;
 }
 

@@ -174,15 +174,14 @@ int pbft_sketch_prefill(struct pbft_store *st, u32 page, const struct pbft_diges
 	const bool mine = pbft_store_idle(st);
 	struct wanted w = { .slot = slot };
 	struct pbft_page_reader r;
-	const u8 *staged;
 	const int err = list_wanted(st, &w, size) ?: pbft_store_begin(st);
 
 	if (!err && !pbft_page_open(&r, st, NULL, page)) {
 		copy_groups(&w, &r, salt, buf);
 		pbft_page_close(&r);
 	}
-	if (!err && st->staged[page] && !pbft_store_staged(st, page, &staged)) {
-		pbft_page_open_encoded(&r, page, staged, st->stage_node[page].size);
+	if (!err && st->staged[page]) {
+		pbft_page_open_encoded(&r, page, st->staged[page], st->stage_node[page].size);
 		copy_groups(&w, &r, salt, buf);
 	}
 	for (u64 off = 0; !err && off < size; off += le32_to_cpu(slot->len), slot++) {

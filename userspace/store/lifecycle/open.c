@@ -11,7 +11,6 @@
 #include "lib/log/log.h"
 #include "lib/netlink/control_socket.h"
 #include "store/cache.h"
-#include "store/changes.h"
 #include "store/offline.h"
 #include "store/replace/install.h"
 #include "store/sums.h"
@@ -32,32 +31,12 @@ void pbft_boot_id(char out[40])
 	close(fd);
 }
 
-/* Find the pages that an interrupted state transfer has fetched but not installed. */
-static int load_stage(struct pbft_store *st)
+/* Releases before 0.4.0 have staged pages in a table, and refuse a database without it. */
+static int empty_old_stage(struct pbft_store *st)
 {
-	MDB_cursor *cur;
-	MDB_val k, v;
-	int rc = mdb_cursor_open(st->txn, st->stage, &cur);
+	const int rc = mdb_drop(st->txn, st->stage, 0);
 
-	if (rc)
-		return pbft_store_fail(st, "read the staged pages", rc);
-	while (!(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
-		const struct pbft_tree_child *c = v.mv_data;
-		const u8 *b = k.mv_data;
-		u32 page = k.mv_size == 2 ? b[0] << 8 | b[1] : PBFT_TREE_PAGES;
-
-		if (page >= PBFT_TREE_PAGES || v.mv_size < sizeof(*c) ||
-		    le64_to_cpu(c->size) != v.mv_size - sizeof(*c)) {
-			mdb_cursor_close(cur);
-			return pbft_store_refuse(st, -EINVAL,
-						 "the database is damaged: a staged page is malformed");
-		}
-		st->staged[page] = true;
-		st->stage_node[page] = pbft_tree_node_of(c);
-	}
-	mdb_cursor_close(cur);
-	return rc == MDB_NOTFOUND ? 0 :
-				    pbft_store_fail(st, "read the staged pages", rc);
+	return rc ? pbft_store_fail(st, "empty a table", rc) : 0;
 }
 
 /* Open a table that databases of earlier releases lack, and that those releases ignore. */
@@ -130,11 +109,11 @@ static int finish_partial(struct pbft_store *st)
 		 st->opts.dir);
 	/* Commit first, because an aborted transaction would take the handles of the tables with it. */
 	err = pbft_store_end_txn(st) ?: pbft_store_begin(st) ?: load_paging(st) ?:
-	      pbft_store_load_tree(st, NULL, &st->tree) ?: load_stage(st) ?: pbft_install_resume(st);
+	      pbft_store_load_tree(st, NULL, &st->tree) ?: pbft_install_resume(st);
 	if (err != -EIO || !st->met_damage)
 		return err ?: pbft_store_begin(st);
 	pbft_store_abort(st);
-	pbft_store_reset_staged(st);
+	pbft_store_unstage(st);
 	memset(st->dirty, 0, sizeof(st->dirty));
 	memset(st->damaged, 0, sizeof(st->damaged));
 	st->head = (struct pbft_log_head){ 0 };
@@ -177,8 +156,7 @@ static int load(struct pbft_store *st)
 	err = err ?: load_paging(st);
 	if (!err && !fresh)
 		err = pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
-		      pbft_store_load_tree(st, NULL, &st->tree) ?:
-		      load_stage(st);
+		      pbft_store_load_tree(st, NULL, &st->tree);
 	st->committed = st->head.seq;
 	/*
 	 * Read-only tools do not compute the state's size, because that may read the whole page
@@ -192,8 +170,8 @@ static int load(struct pbft_store *st)
 		/* LMDB keeps table handles only if the transaction that opened them commits. */
 		err = pbft_store_end_txn(st);
 	} else {
-		pbft_patches_unlink(st);
-		err = write_run(st, false) ?: pbft_store_commit(st);
+		err = pbft_stage_load(st, false) ?: empty_old_stage(st) ?: write_run(st, false) ?:
+		      pbft_store_commit(st);
 	}
 	if (!err)
 		return st->opts.no_snapshots ? 0 : pbft_snapshots_rebuild(st);
@@ -237,8 +215,8 @@ static bool is_of_other_lmdb(const struct pbft_store *st)
 }
 
 /*
- * Open LMDB with a mapping larger than --map-size, because the file also holds snapshots, fetched
- * pages and free pages. If address space is short, retry with half the size.
+ * Open LMDB with a mapping larger than --map-size, because the file also holds snapshots and free
+ * pages. If address space is short, retry with half the size.
  */
 static int open_env(struct pbft_store *st)
 {
@@ -288,7 +266,7 @@ static bool is_daemons_file(const char *name)
 	static const char *const names[] = {
 		".", "..", "lock.mdb", PBFT_MEMBERS_DIR, PBFT_STORE_LOCK, PBFT_CHECKPOINTS_FILE,
 		PBFT_CONTROL_FILE, PBFT_LAST_ERROR_FILE, PBFT_ACTIVITY_FILE, PBFT_LEASE_CLOCK_FILE,
-		PBFT_RETENTION_FILE, PBFT_CHANGES_FILE, "lost+found",
+		PBFT_RETENTION_FILE, PBFT_FETCHED_FILE, "lost+found",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
@@ -359,7 +337,7 @@ static void free_store(struct pbft_store *st)
 	while (st->n_snapshots)
 		pbft_store_drop_snapshot(st, st->n_snapshots - 1);
 	pbft_store_unpin(st, U64_MAX);
-	pbft_store_reset_staged(st);
+	pbft_stage_close(st);
 	pbft_store_abort(st);
 	pbft_store_close_reader(st);
 	pbft_wcache_free(st);
@@ -392,6 +370,7 @@ int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 	st->opts = *opts;
 	st->service = opts->service;
 	st->lock_fd = -1;
+	st->stage_fd = -1;
 	if (!st->opts.map_size)
 		st->opts.map_size = PBFT_STORE_MAP_DEFAULT;
 	st->limit = st->opts.map_size;
@@ -409,9 +388,6 @@ void pbft_store_close(struct pbft_store *st)
 {
 	if (!st)
 		return;
-	pbft_store_abort(st);
-	if (st->held_bytes && !pbft_store_spill(st))
-		pbft_store_end_txn(st);
 	pbft_store_abort(st);
 	if (!st->opts.read_only && !pbft_store_begin(st) && !write_run(st, true)) {
 		/*

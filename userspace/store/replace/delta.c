@@ -47,8 +47,7 @@ static void base_next(struct base *b)
 /* Open the local page, and the version that was fetched earlier, if there is one. */
 static int open_bases(struct pbft_store *st, u32 page, struct base b[2])
 {
-	const u8 *staged;
-	int err = pbft_store_begin(st);
+	const int err = pbft_store_begin(st);
 
 	if (err)
 		return err;
@@ -56,10 +55,7 @@ static int open_bases(struct pbft_store *st, u32 page, struct base b[2])
 		base_next(&b[0]);
 	if (!st->staged[page])
 		return 0;
-	err = pbft_store_staged(st, page, &staged);
-	if (err)
-		return err == -EAGAIN ? 0 : err;
-	pbft_page_open_encoded(&b[1].r, page, staged, st->stage_node[page].size);
+	pbft_page_open_encoded(&b[1].r, page, st->staged[page], st->stage_node[page].size);
 	base_next(&b[1]);
 	return 0;
 }

@@ -82,14 +82,13 @@ void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *ta
 	for (page = 0; page < PBFT_TREE_PAGES; page++) {
 		const struct pbft_tree_node *want = &target->page[page];
 		struct pbft_page_reader ours, theirs;
-		const u8 *data;
 
 		if (pbft_tree_page_space(page) != PBFT_SPACE_KV || !st->staged[page] ||
 		    pbft_tree_node_eq(&s->tree.page[page], want) ||
 		    !pbft_tree_node_eq(&st->stage_node[page], want) ||
-		    pbft_store_staged(st, page, &data) || pbft_page_open(&ours, st, &s->view, page))
+		    pbft_page_open(&ours, st, &s->view, page))
 			continue;
-		pbft_page_open_encoded(&theirs, page, data, want->size);
+		pbft_page_open_encoded(&theirs, page, st->staged[page], want->size);
 		compare(&d, &ours, &theirs);
 		pbft_page_close(&ours);
 	}

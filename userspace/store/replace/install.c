@@ -36,21 +36,15 @@ bool pbft_store_has_page(const struct pbft_store *st, u32 page,
 static bool unstage_corrupt(struct pbft_store *st)
 {
 	bool found = false;
-	const u8 *data;
-	u32 i;
 
-	if (pbft_store_begin(st))
-		return false;
-	for (i = 0; i < PBFT_TREE_PAGES; i++) {
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++) {
 		const struct pbft_tree_node *node = &st->stage_node[i];
 
-		if (!st->staged[i] || pbft_store_staged(st, i, &data) ||
-		    pbft_page_verify(i, node, data, node->size) != -EBADMSG)
+		if (!st->staged[i] || pbft_page_verify(i, node, st->staged[i], node->size) != -EBADMSG)
 			continue;
-		st->staged[i] = false;
+		pbft_stage_forget(st, i);
 		found = true;
 	}
-	pbft_store_abort(st);
 	return found;
 }
 
@@ -58,15 +52,13 @@ static int install_sessions(struct pbft_install *in, u32 page)
 {
 	struct pbft_store *st = in->st;
 	struct pbft_page_reader r;
-	const u8 *data;
-	int ret = pbft_store_staged_in(st, in->before.txn, page, &data) ?: pbft_page_clear(st, page);
+	int ret = pbft_page_clear(st, page);
 
 	if (ret)
 		return ret;
-	pbft_page_open_encoded(&r, page, data, in->target->page[page].size);
+	pbft_page_open_encoded(&r, page, st->staged[page], st->stage_node[page].size);
 	while ((ret = pbft_page_read(&r)) > 0) {
-		ret = pbft_page_install_entry(st, page, &r.at, NULL) ?:
-		      pbft_install_changed(in, 1, r.at.vlen);
+		ret = pbft_page_install_entry(st, page, &r.at) ?: pbft_install_changed(in, 1, r.at.vlen);
 		if (ret)
 			break;
 	}
@@ -105,22 +97,13 @@ static int patch_pages(struct pbft_install *in)
 static int replace_pages(struct pbft_install *in)
 {
 	struct pbft_store *st = in->st;
-	int err = pbft_store_begin_read(st, &in->before.txn, "read the staged pages");
+	int err;
 
-	if (err)
-		return err;
-	/*
-	 * Only state format 1 keeps the digests of values in the page index. Ignore the digests in
-	 * the old index if the old or the new state has format 2 (summed).
-	 */
-	in->before.summed = in->was_summed || st->summed;
 	measure_tables(in);
 	err = pbft_install_merge(in);
 	for (u32 i = PBFT_TREE_SPACE_PAGES; !err && i < PBFT_TREE_PAGES; i++)
 		if (test_bit(i, in->pages))
 			err = install_sessions(in, i);
-	/* Patches need no view of the old state, and it would keep LMDB from reusing pages. */
-	mdb_txn_abort(in->before.txn);
 	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
 		if (test_bit(i, in->pages)) {
 			__set_bit(i, st->dirty);
@@ -188,16 +171,13 @@ static int install_pages(struct pbft_install *in)
 static int complete(struct pbft_install *in)
 {
 	struct pbft_store *st = in->st;
-	int err = pbft_store_check_counts(st) ?: pbft_store_update_tree(st), rc;
+	int err = pbft_store_check_counts(st) ?: pbft_store_update_tree(st);
 
 	if (!err && !pbft_digest_eq(&st->tree.root.digest, &in->target->root.digest))
 		return pbft_store_damaged(st, "the digest of the installed state does not match the fetched pages");
 	err = err ?: pbft_store_check_state(st) ?: pbft_install_complete(in);
-	if (err)
-		return err;
-	rc = mdb_drop(st->txn, st->stage, 0);
 	st->head = in->head;
-	return rc ? pbft_store_fail(st, "clear the staged pages", rc) : 0;
+	return err;
 }
 
 /* Mark the replaced pages as verified. */
@@ -209,8 +189,7 @@ static void note_installed(const struct pbft_install *in)
 		if (test_bit(i, in->pages))
 			__set_bit(i, st->sound);
 	memset(st->damaged, 0, sizeof(st->damaged));
-	pbft_store_reset_staged(st);
-	pbft_patches_unlink(st);
+	pbft_store_unstage(st);
 	st->btree_corrupt = false;
 	st->met_damage = false;
 	st->awaits_repair = false;
@@ -222,7 +201,7 @@ int pbft_install_resume(struct pbft_store *st)
 	struct pbft_tree *target = calloc(1, sizeof(*target));
 	struct pbft_install in = { .st = st, .target = target, .was_summed = true, .partial = true };
 	int err = !target ? pbft_store_no_memory(st, "a state") :
-			    pbft_install_load(&in, target) ?: pbft_sums_load(st);
+			    pbft_stage_load(st, true) ?: pbft_install_load(&in, target) ?: pbft_sums_load(st);
 
 	/* The stored hashes lack some of the writes so far, so they are computed from the records. */
 	for (u32 i = 0; !err && i < PBFT_TREE_SPACE_PAGES; i++)
@@ -235,7 +214,7 @@ int pbft_install_resume(struct pbft_store *st)
 	if (!err)
 		note_installed(&in);
 	free(target);
-	return err == -EAGAIN ? pbft_store_damaged(st, "a staged page is missing") : err;
+	return err;
 }
 
 /* Abort the transaction and return to the committed state. */
@@ -284,7 +263,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	 * cannot be retried. Return a fatal error; the next start finishes the installation.
 	 */
 	if (err && in.partial)
-		return err == -EAGAIN ? pbft_store_damaged(st, "a staged page is missing") : err;
+		return err;
 	if (err == -EIO)
 		pbft_patches_free(st);
 	if (err == -EIO && unstage_corrupt(st))

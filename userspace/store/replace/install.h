@@ -12,8 +12,6 @@ struct pbft_install {
 	struct pbft_log_head head;	/* of @target */
 	DECLARE_BITMAP(pages, PBFT_TREE_PAGES);	/* the pages to replace with staged ones */
 	DECLARE_BITMAP(patched, PBFT_TREE_PAGES);	/* the pages to patch after that */
-	/* A read-only view of the old state and of the fetched pages that wait to be installed. */
-	struct pbft_store_view before;
 	u64 old_bytes;		/* bytes of LMDB leaf pages that the old state occupies */
 	u64 records, bytes;	/* how much the open transaction has written */
 	/* The old state's digest uses homomorphic hashes (state format 2). */
@@ -22,15 +20,14 @@ struct pbft_install {
 	bool partial;
 };
 
-/*
- * Get a page that was fetched but is not installed yet, like pbft_store_staged() but in @txn. If
- * @txn is read-only, *@data is valid until it ends.
- */
-int pbft_store_staged_in(struct pbft_store *st, MDB_txn *txn, u32 page, const u8 **data);
-
-/* Write a staged page to the open transaction, but leave a copy in memory where it is. */
-int pbft_stage_write(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
-		     const void *data);
+/* Append the node->size bytes of a page, or of a patch, to the file of stage.c, at *@off. */
+int pbft_stage_append(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
+		      const void *data, u64 *off);
+/* At startup, find the pages in that file. Unless an installation @resumes, they must be for st->head. */
+int pbft_stage_load(struct pbft_store *st, bool resumes);
+/* These forget one staged page, or all and the patches, but leave the file. */
+void pbft_stage_forget(struct pbft_store *st, u32 page);
+void pbft_stage_close(struct pbft_store *st);
 
 /* Replace the pages of keys that are set in in->pages with the fetched ones (merge.c). */
 int pbft_install_merge(struct pbft_install *in);

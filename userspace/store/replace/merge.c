@@ -16,18 +16,9 @@
 /* Iterates over the old and the fetched entries of one page. A NULL key marks the end. */
 struct stream {
 	u32 page;
-	/*
-	 * Iterates over the keys that the page had before. walk.cur is NULL if those keys were
-	 * found damaged and have been deleted.
-	 */
-	struct pbft_leaf_walk walk;
+	struct pbft_leaf_key indexed;	/* the key of @old in the page index */
 	struct pbft_page_entry old, new, prev;
 	struct pbft_kv_reader reader;
-	/*
-	 * The index entry of the fetched entry @new, which has the digest of its value. NULL unless
-	 * the fetched page is held in memory.
-	 */
-	const u8 *index;
 };
 
 static int compare(const struct pbft_page_entry *a, const struct pbft_page_entry *b)
@@ -42,12 +33,43 @@ static const struct pbft_page_entry *first(const struct stream *s)
 	return compare(&s->old, &s->new) < 0 ? &s->old : &s->new;
 }
 
-static int next_old(struct pbft_store *st, struct stream *s)
+/* Only state format 1 has digests in the page index. Ignore them if either state has format 2. */
+static int walk_old(struct pbft_install *in, u32 page, struct pbft_leaf_walk *w)
 {
-	const int ret = s->walk.cur ? pbft_walk_next(st, &s->walk) : 0;
+	const struct pbft_store_view view = {
+		.txn = in->st->txn, .summed = in->was_summed || in->st->summed,
+	};
 
-	s->old.key = ret > 0 ? (const u8 *)s->walk.key.mv_data + 2 : NULL;
-	s->old.klen = s->walk.key.mv_size - 2;
+	return pbft_walk_start(in->st, &view, page, w);
+}
+
+static struct pbft_page_entry entry_at(const struct pbft_leaf_walk *w)
+{
+	return (struct pbft_page_entry){ .key = (u8 *)w->key.mv_data + 2, .klen = w->key.mv_size - 2 };
+}
+
+/*
+ * Seek the key after s->old, or the first one, in the page index. No later key has been written
+ * yet. A cursor would need a view of the old state, which would keep LMDB from reusing its pages.
+ */
+static int next_old(struct pbft_install *in, struct stream *s)
+{
+	struct pbft_page_entry e = { 0 };
+	struct pbft_leaf_walk w;
+	int ret = walk_old(in, s->page, &w);
+
+	if (ret)
+		return ret;
+	if (s->old.key)
+		pbft_walk_seek(&w, &s->indexed);
+	do {
+		ret = pbft_walk_next(in->st, &w);
+		e = ret > 0 ? entry_at(&w) : (struct pbft_page_entry){ 0 };
+	} while (e.key && s->old.key && compare(&e, &s->old) <= 0);
+	if (e.key)
+		pbft_leaf_key(&s->indexed, s->page, e.key, e.klen);
+	s->old = (struct pbft_page_entry){ .key = e.key ? s->indexed.b + 2 : NULL, .klen = e.klen };
+	pbft_walk_end(&w);
 	return min(ret, 0);
 }
 
@@ -64,48 +86,41 @@ static int next_new(struct pbft_store *st, struct stream *s)
  * Do the page's old keys all hash to this page, and are they in ascending order? Only then can they
  * be merged with the fetched keys.
  */
-static bool old_keys_are_valid(struct pbft_install *in, struct stream *s)
+static bool old_keys_are_valid(struct pbft_install *in, u32 page)
 {
-	struct pbft_page_entry last = { 0 };
-	bool valid = true;
+	struct pbft_page_entry last = { 0 }, e;
+	struct pbft_store *st = in->st;
+	struct pbft_leaf_walk w;
+	int ret;
 
-	if (test_bit(s->page, in->st->damaged) ||
-	    pbft_walk_start(in->st, &in->before, s->page, &s->walk))
+	if (test_bit(page, st->damaged) || walk_old(in, page, &w))
 		return false;
-	for (; valid; last = s->old) {
-		valid = !next_old(in->st, s);
-		if (!s->old.key)
+	for (; (ret = pbft_walk_next(st, &w)) > 0; last = e) {
+		e = entry_at(&w);
+		if ((last.key && compare(&last, &e) >= 0) ||
+		    (!test_bit(page, st->sound) &&
+		     pbft_tree_page_of(st->paging, PBFT_SPACE_KV, e.key, e.klen) != page))
 			break;
-		valid = (!last.key || compare(&last, &s->old) < 0) &&
-			(test_bit(s->page, in->st->sound) ||
-			 pbft_tree_page_of(in->st->paging, PBFT_SPACE_KV, s->old.key,
-					   s->old.klen) == s->page);
 	}
-	pbft_walk_end(&s->walk);
-	s->walk.cur = NULL;
-	return valid;
+	pbft_walk_end(&w);
+	return !ret;
 }
 
 static int open_stream(struct pbft_install *in, struct stream *s, u32 page)
 {
-	const u64 size = in->st->stage_node[page].size;
 	struct pbft_store *st = in->st;
-	const u8 *data;
-	int err = pbft_store_staged_in(st, in->before.txn, page, &data);
+	int err;
 
-	if (err)
-		return err;
 	s->page = page;
-	s->index = st->held[page] ? data + size : NULL;
-	pbft_page_read_init(&s->reader, data, size);
-	if (old_keys_are_valid(in, s)) {
-		err = pbft_walk_start(st, &in->before, page, &s->walk);
+	pbft_page_read_init(&s->reader, st->staged[page], st->stage_node[page].size);
+	if (old_keys_are_valid(in, page)) {
+		err = next_old(in, s);
 	} else {
 		__clear_bit(page, st->sound);
 		err = pbft_page_clear(st, page) ?:
 		      pbft_install_changed(in, st->tree.page[page].index / PBFT_DIGEST_LEN, 0);
 	}
-	return err ?: pbft_sums_restart(st, page) ?: next_old(st, s) ?: next_new(st, s);
+	return err ?: pbft_sums_restart(st, page) ?: next_new(st, s);
 }
 
 static int delete_old(struct pbft_install *in, struct stream *s)
@@ -113,7 +128,7 @@ static int delete_old(struct pbft_install *in, struct stream *s)
 	struct pbft_store *st = in->st;
 
 	return pbft_store_del(st, st->kv, s->old.key, s->old.klen) ?:
-	       pbft_store_del(st, st->leaf, s->walk.key.mv_data, s->walk.key.mv_size) ?:
+	       pbft_store_del(st, st->leaf, s->indexed.b, s->indexed.len) ?:
 	       pbft_install_changed(in, 1, 0);
 }
 
@@ -122,7 +137,7 @@ static int delete_old(struct pbft_install *in, struct stream *s)
  * the entry to that sum even if it is unchanged. The sum is rebuilt from all entries, because a
  * wrong sum may be the reason why the page is replaced.
  */
-static int write_summed(struct pbft_install *in, struct stream *s, const u8 *digest)
+static int write_summed(struct pbft_install *in, struct stream *s)
 {
 	const struct pbft_page_entry *e = &s->new;
 	struct pbft_store *st = in->st;
@@ -130,37 +145,30 @@ static int write_summed(struct pbft_install *in, struct stream *s, const u8 *dig
 	MDB_val v;
 	int err;
 
-	if (digest)
-		memcpy(vhash.b, digest, sizeof(vhash.b));
-	else
-		pbft_value_digest(&vhash, e->value, e->vlen);
+	pbft_value_digest(&vhash, e->value, e->vlen);
 	err = pbft_sums_update(st, s->page, e->key, e->klen, e->vlen, &vhash, false);
 	if (err)
 		return err;
 	if (!compare(&s->old, e) && !pbft_store_get(st, st->txn, st->kv, e->key, e->klen, &v) &&
 	    v.mv_size == e->vlen && !memcmp(v.mv_data, e->value, e->vlen))
 		return 0;
-	return pbft_page_install_entry(st, s->page, e, vhash.b) ?:
+	return pbft_page_install_entry(st, s->page, e) ?:
 	       pbft_install_changed(in, 1, 2 * e->klen + e->vlen);
 }
 
 /*
- * Write the stream's next fetched entry. If its page is in memory, s->index has the value's
- * verified digest. A page that was staged on disk may have been corrupted since it was verified, so
- * its values are hashed again, and the root digest reveals any change.
+ * Write the stream's next fetched entry. The disk may have corrupted it since it was verified, so
+ * its value is hashed again, and the root digest reveals any change.
  */
 static int write_new(struct pbft_install *in, struct stream *s)
 {
-	const u8 *digest = s->index ? s->index + 2 * sizeof(__le32) + s->new.klen : NULL;
 	struct pbft_digest known;
 
-	if (digest)
-		s->index = digest + PBFT_DIGEST_LEN;
 	if (in->st->summed)
-		return write_summed(in, s, digest);
+		return write_summed(in, s);
 	if (pbft_known_entry(in->st, s->page, &s->new, &known))
 		return 0;
-	return pbft_page_install_entry(in->st, s->page, &s->new, digest) ?:
+	return pbft_page_install_entry(in->st, s->page, &s->new) ?:
 	       pbft_install_changed(in, 1, 2 * s->new.klen + s->new.vlen);
 }
 
@@ -169,7 +177,7 @@ static int step(struct pbft_install *in, struct stream *s)
 	const int order = compare(&s->old, &s->new);
 	const int err = order < 0 ? delete_old(in, s) : write_new(in, s) ?: next_new(in->st, s);
 
-	return err ?: order <= 0 ? next_old(in->st, s) : 0;
+	return err ?: order <= 0 ? next_old(in, s) : 0;
 }
 
 /* Restore the order of the min-heap @heap, in which streams are compared by their next key. */
@@ -206,9 +214,6 @@ int pbft_install_merge(struct pbft_install *in)
 		if (!err)
 			sift_down(heap, count, 0);
 	}
-	for (i = 0; i < count; i++)
-		if (streams[i].walk.cur)
-			pbft_walk_end(&streams[i].walk);
 	free(streams);
 	return err;
 }

@@ -12,7 +12,6 @@
  * It erases the state only if that fails for damage, or if an earlier release has left the marker.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 #include "lib/log/log.h"
@@ -33,7 +32,7 @@ struct plan {
 	u8 chain[PBFT_DIGEST_LEN];
 	struct planned_page {
 		u8 target[sizeof(struct pbft_tree_child)];
-		__le64 off, len;	/* of its patch, in the file of the changes */
+		__le64 off, len;	/* of its patch, in the file of stage.c */
 		u8 replaced, patched;
 	} __packed page[PBFT_TREE_PAGES];
 	u8 checksum[PBFT_DIGEST_LEN];
@@ -87,10 +86,6 @@ int pbft_install_load(struct pbft_install *in, struct pbft_tree *target)
 	if (v.mv_size != sizeof(*plan) ||
 	    memcmp(plan_checksum(plan).b, plan->checksum, PBFT_DIGEST_LEN))
 		return pbft_store_damaged(st, "the interrupted state transfer has left no list of its pages");
-	st->patches->kept = true;
-	st->patches->fd = pbft_patches_open(st, O_RDONLY | O_CREAT);
-	if (st->patches->fd < 0)
-		return pbft_store_refuse(st, -errno, "the file of the fetched changes cannot be opened");
 	in->head.seq = le64_to_cpu(plan->seq);
 	in->head.time = le64_to_cpu(plan->time);
 	memcpy(in->head.chain.b, plan->chain, PBFT_DIGEST_LEN);
@@ -98,6 +93,8 @@ int pbft_install_load(struct pbft_install *in, struct pbft_tree *target)
 		const struct planned_page *p = &plan->page[i];
 
 		target->page[i] = pbft_tree_node_of(p->target);
+		if (p->replaced && !st->staged[i])
+			return pbft_store_damaged(st, "a staged page is missing");
 		if (p->replaced)
 			__set_bit(i, in->pages);
 		if (!p->patched || i >= PBFT_TREE_SPACE_PAGES)
@@ -114,40 +111,30 @@ int pbft_install_load(struct pbft_install *in, struct pbft_tree *target)
 static int verify_staged(struct pbft_install *in)
 {
 	struct pbft_store *st = in->st;
-	const u8 *data;
 	int err = 0;
 
 	for (u32 i = 0; !err && i < PBFT_TREE_PAGES; i++) {
 		const struct pbft_tree_node *want = &st->stage_node[i];
 
-		if (test_bit(i, in->pages) && !st->held[i])
-			err = pbft_store_staged(st, i, &data) ?:
-			      pbft_page_verify(i, want, data, want->size);
+		if (test_bit(i, in->pages))
+			err = pbft_page_verify(i, want, st->staged[i], want->size);
 	}
 	if (err == -ENOMEM)
 		snprintf(st->err, sizeof(st->err), "out of memory for a page");
 	return err == -EBADMSG ? pbft_store_damaged(st, "a staged page has changed") : err;
 }
 
-static int keep_fetched(struct pbft_install *in)
+static int keep_fetched(struct pbft_store *st)
 {
-	struct pbft_store *st = in->st;
-	int err = 0;
-
-	for (u32 i = 0; !err && i < PBFT_TREE_PAGES; i++)
-		if (test_bit(i, in->pages) && st->held[i])
-			err = pbft_stage_write(st, i, &st->stage_node[i], st->held[i]);
-	if (err || !st->patches || st->patches->fd < 0)
-		return err;
-	st->patches->kept = true;
-	return fsync(st->patches->fd) ? pbft_store_fail(st, "flush the fetched changes", errno) :
-					pbft_store_sync_dirs(st);
+	if (st->stage_fd >= 0 && fsync(st->stage_fd))
+		return pbft_store_fail(st, "flush what it has fetched", errno);
+	return pbft_store_sync_dirs(st);
 }
 
 static int commit_part(struct pbft_install *in)
 {
 	struct pbft_store *st = in->st;
-	const int rc = in->partial ? 0 : verify_staged(in) ?: keep_fetched(in) ?: write_plan(in) ?:
+	const int rc = in->partial ? 0 : verify_staged(in) ?: keep_fetched(st) ?: write_plan(in) ?:
 					 pbft_store_del(st, st->meta, "head", strlen("head"));
 
 	if (rc)

@@ -4,16 +4,27 @@
  *
  * A page's patch holds all its changes so far. It applies to the page in the state, or to a version
  * that was staged for an earlier checkpoint. Each page thus advances by itself, and no work is lost
- * when the transfer moves to a newer checkpoint. The patches are in a temporary file.
+ * when the transfer moves to a newer checkpoint. The patches are in the file of stage.c.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <unistd.h>
 #include "store/cache.h"
 #include "store/changes.h"
 #include "install.h"
 #include "store/page_reader.h"
 #include "store/sums.h"
+
+int pbft_patches_prepare(struct pbft_store *st)
+{
+	st->patches = st->patches ?: calloc(1, sizeof(*st->patches));
+	return st->patches ? 0 : pbft_store_no_memory(st, "the fetched changes");
+}
+
+void pbft_patches_free(struct pbft_store *st)
+{
+	free(st->patches);
+	st->patches = NULL;
+}
 
 static bool is_usable(const struct pbft_store *st, u32 page)
 {
@@ -62,40 +73,24 @@ enum pbft_patch_base pbft_patch_base(const struct pbft_store *st, u32 page,
 	return p && pbft_tree_node_eq(&p->to, want) ? p->base : PBFT_PATCH_NONE;
 }
 
-/* ---- the temporary file ------------------------------------------------------------- */
-
-static int file_error(struct pbft_store *st, int rc)
-{
-	return pbft_store_error(st, -rc, "%s: cannot keep the fetched changes in a temporary file: %s",
-				st->opts.dir, strerror(rc));
-}
-
 static int load(struct pbft_store *st, const struct pbft_patch *p, struct buf *out)
 {
 	ssize_t n;
 
 	if (p->len && !buf_extend(out, p->len))
 		return pbft_store_no_memory(st, "the fetched changes");
-	n = p->len ? pread(st->patches->fd, out->data, p->len, p->off) : 0;
+	n = p->len && st->stage_fd >= 0 ? pread(st->stage_fd, out->data, p->len, p->off) : 0;
 	if (n < 0)
-		return file_error(st, errno);
+		return pbft_store_fail(st, "read the fetched changes", errno);
 	return (u64)n == p->len ? 0 : pbft_store_damaged(st, "the fetched changes are incomplete");
 }
 
 static int save(struct pbft_store *st, struct pbft_patch *p, const struct buf *changes)
 {
-	struct pbft_patches *all = st->patches;
-	ssize_t n;
+	const struct pbft_tree_node node = { .size = changes->len };
 
-	if (all->fd < 0)
-		all->fd = pbft_patches_open(st, O_RDWR | O_CREAT | O_TRUNC);
-	n = all->fd < 0 ? -1 : pwrite(all->fd, changes->data ?: (u8 *)"", changes->len, all->end);
-	if ((size_t)n != changes->len)
-		return file_error(st, n < 0 ? errno : ENOSPC);
-	p->off = all->end;
-	p->len = n;
-	all->end += n;
-	return 0;
+	p->len = changes->len;
+	return p->len ? pbft_stage_append(st, PBFT_TREE_PAGES, &node, changes->data, &p->off) : 0;
 }
 
 /* ---- verifying ---------------------------------------------------------------------- */
@@ -239,14 +234,13 @@ static int open_base(struct update *u)
 {
 	const struct pbft_patch *p = patch_of(u->st, u->page);
 	struct pbft_store *st = u->st;
-	const u8 *data = NULL;
 	int err;
 
 	if (p) {
 		u->patch = *p;
-		err = p->base == PBFT_PATCH_STAGED ? pbft_store_staged(st, u->page, &data) : 0;
-		pbft_page_open_encoded(&u->staged, u->page, data, data ? p->from.size : 0);
-		return err;
+		if (p->base == PBFT_PATCH_STAGED)
+			pbft_page_open_encoded(&u->staged, u->page, st->staged[u->page], p->from.size);
+		return 0;
 	}
 	u->patch.base = PBFT_PATCH_LOCAL;
 	u->patch.from = st->tree.page[u->page];
@@ -267,8 +261,8 @@ int pbft_patch_add(struct pbft_store *st, u32 page, u64 seq, const struct pbft_t
 
 	pbft_summed_node(&u.patch.sum, page, &u.patch.to);
 	u.patch.seq = seq;
-	/* Our records are damaged or lost. That is no error, because the page can be fetched. */
-	if (err == -EIO || err == -EAGAIN) {
+	/* Our records are damaged. That is no error, because the page can be fetched. */
+	if (err == -EIO) {
 		st->err[0] = 0;
 		err = -EBADMSG;
 	}

@@ -1,194 +1,164 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Keeps (stages) the fetched and verified pages of a state transfer until all have arrived. Up to
- * HELD_MAX bytes are held in memory, so that they are hashed and written only once. The others are
- * kept in a database table, except for very large ones. LMDB would hold such a value in memory until
- * it commits, so they stay in their temporary files, and a restart loses them.
+ * Keeps (stages) the fetched and verified pages of a state transfer, and its patches, until all have
+ * arrived. They are appended to a file beside the database, so that they neither wait for a commit
+ * nor leave free pages in the database. The file survives a restart. It is flushed only when an
+ * installation comes to depend on it, because the installation verifies all that it reads.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <malloc.h>
+#include <sys/mman.h>
 #include <unistd.h>
 #include "store/changes.h"
 #include "store/offline.h"
 #include "install.h"
 
-#define HELD_MAX	(32ull << 20)
-#define STORED_MAX	(32ull << 20)	/* the largest page in the database table */
+#define MAGIC	0x64656863746566ull	/* "fetched" */
 
-static void free_staged_page(struct pbft_store *st, u32 page)
-{
-	pbft_scratch_free(st->mapped[page], st->stage_node[page].size);
-	st->mapped[page] = NULL;
-	if (!st->held[page])
-		return;
-	st->held_bytes -= st->stage_node[page].size + st->stage_node[page].index;
-	free(st->held[page]);
-	st->held[page] = NULL;
-}
+/* This precedes each page or patch in the file. */
+struct record {
+	__le64 magic;
+	__le64 base;		/* the last batch of the state that was to be replaced */
+	__le32 page;		/* PBFT_TREE_PAGES for a patch, whose node has only a size */
+	u8 node[sizeof(struct pbft_tree_child)];
+} __packed;
 
-int pbft_patches_prepare(struct pbft_store *st)
-{
-	if (st->patches)
-		return 0;
-	st->patches = calloc(1, sizeof(*st->patches));
-	if (!st->patches)
-		return pbft_store_no_memory(st, "the fetched changes");
-	st->patches->fd = -1;
-	return 0;
-}
-
-static const char *patches_path(const struct pbft_store *st, char path[PATH_MAX])
+static const char *file_path(const struct pbft_store *st, char path[PATH_MAX])
 {
 	const char *dir = st->opts.dir;
 
 	mdb_env_get_path(st->env, &dir);
-	snprintf(path, PATH_MAX, "%s/" PBFT_CHANGES_FILE, dir);
+	snprintf(path, PATH_MAX, "%s/" PBFT_FETCHED_FILE, dir);
 	return path;
 }
 
-int pbft_patches_open(const struct pbft_store *st, int flags)
+static int open_file(struct pbft_store *st, int flags)
 {
-	return open(patches_path(st, (char [PATH_MAX]) { 0 }), flags | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (st->stage_fd < 0)
+		st->stage_fd = open(file_path(st, (char [PATH_MAX]) { 0 }),
+				    flags | O_RDWR | O_CLOEXEC | O_NOFOLLOW, 0600);
+	return st->stage_fd < 0 ? errno : 0;
 }
 
-void pbft_patches_unlink(const struct pbft_store *st)
+/* A mapping begins at a multiple of the memory's page size, and is never empty. */
+static u64 lead(u64 off)
 {
-	unlink(patches_path(st, (char [PATH_MAX]) { 0 }));
+	return (off - 1) % getpagesize() + 1;
 }
 
-void pbft_patches_free(struct pbft_store *st)
+void pbft_stage_forget(struct pbft_store *st, u32 page)
 {
-	if (st->patches && !st->patches->kept)
-		pbft_patches_unlink(st);
-	if (st->patches && st->patches->fd >= 0)
-		close(st->patches->fd);
-	free(st->patches);
-	st->patches = NULL;
+	const u64 before = lead(st->stage_off[page]);
+
+	if (st->staged[page])
+		munmap((u8 *)st->staged[page] - before, before + st->stage_node[page].size);
+	st->staged[page] = NULL;
 }
 
-void pbft_store_reset_staged(struct pbft_store *st)
+static int map_page(struct pbft_store *st, u32 page, const struct pbft_tree_node *node, u64 off)
 {
-	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
-		free_staged_page(st, i);
-	memset(st->staged, 0, sizeof(st->staged));
-	pbft_patches_free(st);
-}
+	const u8 *map = mmap(NULL, lead(off) + node->size, PROT_READ, MAP_SHARED, st->stage_fd,
+			     off - lead(off));
 
-bool pbft_store_stage_in_memory(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
-				u8 **data, const struct pbft_page_sum *sum)
-{
-	u64 len;
-	const u8 *index = pbft_page_sum_index(sum, &len);
-	u8 *both = !index || node->size > PBFT_SCRATCH_HEAP ||
-		   st->held_bytes + node->size + len > HELD_MAX ? NULL :
-		   realloc(*data, node->size + len + 1);
-
-	if (!both)
-		return false;
-	*data = NULL;
-	memcpy(both + node->size, index, len);
-	free_staged_page(st, page);
-	st->held[page] = both;
-	st->held_bytes += node->size + len;
-	st->staged[page] = true;
+	if (map == MAP_FAILED)
+		return pbft_store_fail(st, "map a fetched page", errno);
+	pbft_stage_forget(st, page);
+	st->staged[page] = map + lead(off);
 	st->stage_node[page] = *node;
-	return true;
+	st->stage_off[page] = off;
+	return 0;
 }
 
-bool pbft_store_stage_large(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
-			    u8 **data)
+static int write_at(int fd, const u8 *data, u64 len, u64 off)
 {
-	if (node->size <= STORED_MAX)
-		return false;
-	free_staged_page(st, page);
-	st->mapped[page] = *data;
-	*data = NULL;
-	st->staged[page] = true;
-	st->stage_node[page] = *node;
-	return true;
+	for (ssize_t n; len; data += n, off += n, len -= n) {
+		n = pwrite(fd, data, len, off);
+		if (n <= 0)
+			return n ? errno : ENOSPC;
+	}
+	return 0;
 }
 
-int pbft_stage_write(struct pbft_store *st, u32 page,
-		     const struct pbft_tree_node *node, const void *data)
+int pbft_stage_append(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
+		      const void *data, u64 *off)
 {
 	const struct pbft_tree_child c = pbft_tree_child_of(node);
-	u8 key[2];
-	MDB_val k = { sizeof(key), key }, v = { sizeof(c) + node->size, NULL };
-	int err = pbft_store_begin(st), rc;
+	struct record r = { cpu_to_le64(MAGIC), cpu_to_le64(st->head.seq), cpu_to_le32(page), {} };
+	int rc;
 
-	if (err)
-		return err;
-	pbft_be16(key, page);
-	rc = mdb_put(st->txn, st->stage, &k, &v, MDB_RESERVE);
+	memcpy(r.node, &c, sizeof(c));
+	*off = st->stage_end + sizeof(r);
+	rc = open_file(st, O_CREAT | O_TRUNC) ?: write_at(st->stage_fd, data, node->size, *off) ?:
+	     write_at(st->stage_fd, (u8 *)&r, sizeof(r), st->stage_end);
 	if (rc)
-		return pbft_store_fail(st, "stage a page", rc);
-	memcpy(v.mv_data, &c, sizeof(c));
-	if (node->size)
-		memcpy((u8 *)v.mv_data + sizeof(c), data, node->size);
+		return pbft_store_fail(st, "keep what it has fetched", rc);
+	st->stage_end = *off + node->size;
 	return 0;
 }
 
-int pbft_store_stage(struct pbft_store *st, u32 page,
-		     const struct pbft_tree_node *node, const void *data)
+int pbft_store_stage(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
+		     const void *data)
 {
-	const int err = pbft_stage_write(st, page, node, data);
+	u64 off;
+	const int err = pbft_stage_append(st, page, node, data, &off);
 
 	if (err)
 		return err;
-	free_staged_page(st, page);
-	st->staged[page] = true;
-	st->stage_node[page] = *node;
-	return 0;
+	/* These may fail. One frees the page's earlier version, and one spreads the writing. */
+	if (st->staged[page])
+		fallocate(st->stage_fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+			  st->stage_off[page], st->stage_node[page].size);
+	sync_file_range(st->stage_fd, off, node->size, SYNC_FILE_RANGE_WRITE);
+	return map_page(st, page, node, off);
 }
 
-int pbft_store_unstage(struct pbft_store *st)
+int pbft_stage_load(struct pbft_store *st, bool resumes)
 {
-	int err = pbft_store_begin(st), rc;
+	const int rc = open_file(st, 0);
+	const u64 size = rc ? 0 : max_t(off_t, lseek(st->stage_fd, 0, SEEK_END), 0);
+	int err = rc && rc != ENOENT ? pbft_store_fail(st, "open the fetched pages", rc) : 0;
+	bool current = false;
+	struct record r;
 
-	if (err)
-		return err;
-	rc = mdb_drop(st->txn, st->stage, 0);
-	if (rc)
-		return pbft_store_fail(st, "clear the staged pages", rc);
-	pbft_store_reset_staged(st);
-	malloc_trim(0);
-	return 0;
-}
+	for (u64 off = 0; !err && size - off >= sizeof(r);) {
+		struct pbft_tree_node node;
 
-int pbft_store_spill(struct pbft_store *st)
-{
-	int err = 0;
-
-	for (u32 i = 0; !err && i < PBFT_TREE_PAGES; i++)
-		if (st->held[i])
-			err = pbft_store_stage(st, i, &st->stage_node[i], st->held[i]);
-	return err;
-}
-
-int pbft_store_staged_in(struct pbft_store *st, MDB_txn *txn, u32 page, const u8 **data)
-{
-	const size_t head = sizeof(struct pbft_tree_child);
-	u8 key[2];
-	MDB_val v;
-	int err;
-
-	*data = st->held[page] ?: st->mapped[page];
-	if (*data)
-		return 0;
-	pbft_be16(key, page);
-	err = pbft_store_get(st, txn, st->stage, key, sizeof(key), &v);
-	if (err && err != -ENOENT)
-		return err;
-	if (err || v.mv_size != head + st->stage_node[page].size) {
-		st->staged[page] = false;
-		return -EAGAIN;
+		if (pread(st->stage_fd, &r, sizeof(r), off) != sizeof(r))
+			break;
+		off += sizeof(r);
+		node = pbft_tree_node_of(r.node);
+		if (le64_to_cpu(r.magic) != MAGIC || node.size > size - off)
+			break;
+		if (le32_to_cpu(r.page) < PBFT_TREE_PAGES) {
+			err = map_page(st, le32_to_cpu(r.page), &node, off);
+			st->stage_end = off + node.size;
+			current = le64_to_cpu(r.base) == st->head.seq;
+		}
+		off += node.size;
 	}
-	*data = (const u8 *)v.mv_data + head;
+	if (err || resumes)
+		return err;
+	/* Cut off a torn record and the last patches, whose sums were in memory. */
+	if (!current || ftruncate(st->stage_fd, st->stage_end))
+		pbft_store_unstage(st);
 	return 0;
 }
 
-int pbft_store_staged(struct pbft_store *st, u32 page, const u8 **data)
+void pbft_stage_close(struct pbft_store *st)
 {
-	return pbft_store_staged_in(st, st->txn, page, data);
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
+		pbft_stage_forget(st, i);
+	pbft_patches_free(st);
+	if (st->stage_fd >= 0)
+		close(st->stage_fd);
+	st->stage_fd = -1;
+	st->stage_end = 0;
+}
+
+void pbft_store_unstage(struct pbft_store *st)
+{
+	pbft_stage_close(st);
+	unlink(file_path(st, (char [PATH_MAX]) { 0 }));
+	malloc_trim(0);
 }
