@@ -77,8 +77,13 @@ static int grow(struct pbft_store *st)
 
 static void set_absent(struct pbft_wcache *c, struct pbft_cached *e, bool absent)
 {
-	if (e->absent != absent && c->ordered && e->table == PBFT_TABLE_KV)
+	if (e->absent == absent)
+		return;
+	if (c->ordered && e->table == PBFT_TABLE_KV)
 		pbft_wcache_order(c, e, !absent);
+	/* Scans would take its children for jumps, also those in a treap that was given up. */
+	if (absent)
+		memset(e->child, 0, sizeof(e->child));
 	e->absent = absent;
 }
 

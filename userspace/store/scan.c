@@ -47,11 +47,13 @@ void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, bool presen
 	while ((t = *link) && t != e && (!present || t->hash >= e->hash))
 		link = &t->child[compare_cached(t, &key) < 0];
 	*link = present ? e : join(e->child[0], e->child[1]);
+	if (!present)
+		return;
 	/*
 	 * @e has taken the place of subtree @t in the treap. Split @t into the keys below and above
-	 * that of @e, which become the two children of @e. A removed entry gets none.
+	 * that of @e, which become the two children of @e.
 	 */
-	while (present && t) {
+	while (t) {
 		const bool above = compare_cached(t, &key) > 0;
 
 		*side[above] = t;
@@ -153,13 +155,16 @@ static int compare_scanned(const struct pbft_scan *s, struct pbft_cached *e)
 static int skip_deleted(struct pbft_scan *s)
 {
 	struct pbft_cached *first = NULL, **link = &first, *last = NULL, *e;
+	int err = 0;
 
 	while (!s->rc && has_prefix(&s->key, &s->prefix)) {
 		e = pbft_wcache_find(&s->st->cache, PBFT_TABLE_KV, &s->key);
 		if (!e || !e->absent)
 			break;
-		if (last && compare_scanned(s, last) >= 0)
-			return pbft_store_damaged(s->st, "its keys are out of order");
+		if (last && compare_scanned(s, last) >= 0) {
+			err = pbft_store_damaged(s->st, "its keys are out of order");
+			break;
+		}
 		last = e;
 		*link = e;
 		link = &e->child[s->backwards];
@@ -173,7 +178,7 @@ static int skip_deleted(struct pbft_scan *s)
 		first->child[s->backwards] = last;
 		last->target = true;
 	}
-	return !!last;
+	return err ?: !!last;
 }
 
 int pbft_scan_next(struct pbft_scan *s, MDB_val *key, MDB_val *val)

@@ -91,6 +91,9 @@ static void test_random(const char *name, bool summed)
 	st->opts.background = true;
 	memset(model, 0, sizeof(model));
 	for (u32 round = 0; round < 30; round++) {
+		/* After a round without scans, an eviction stops keeping the cache sorted. */
+		const u32 first_scan = random() % 600;
+
 		for (u32 n = 0; n < 300; n++) {
 			const u32 i = random() % KEYS;
 
@@ -103,7 +106,7 @@ static void test_random(const char *name, bool summed)
 				set(st, j, 0);
 				set(twin, j, 0);
 			}
-			if (n % 2 == 0)
+			if (n >= first_scan || round == 29)
 				wrong += !reads_right(st, random() % KEYS, random() % 2);
 		}
 		beside += pbft_store_busy(st);
@@ -174,6 +177,30 @@ static void test_trim(void)
 	}
 	ok(pruned == 10, "dropping the clean records leaves the others sorted");
 	ok(!wrong, "scans see every write after the clean records are dropped");
+	pbft_store_close(st);
+}
+
+/* An eviction after a time without scans gives the treap up, but its dirty entries stay. */
+static void test_unsorted(void)
+{
+	struct pbft_store *st = test_store("unsorted", 0);
+	u32 wrong = 0;
+
+	for (u32 round = 0; round < 10; round++) {
+		for (u32 i = 0; i < KEYS; i++)
+			set(st, i, model[i] = 10000);
+		wrong += !reads_right(st, 0, false);
+		must(st, pbft_store_commit(st));
+		for (u32 i = 0; i < KEYS; i++)
+			set(st, i, model[i] = 10000);
+		pbft_wcache_trim(st);
+		wrong += st->cache.ordered;
+		for (u32 i = 0; i < KEYS; i++)
+			if (random() % 4)
+				set(st, i, model[i] = 0);
+		wrong += !reads_right(st, round % 2 * (KEYS - 1), round % 2);
+	}
+	ok(!wrong, "scans are right if keys were deleted while the cache was not sorted");
 	pbft_store_close(st);
 }
 
@@ -250,6 +277,7 @@ static void test_disorder(void)
 	struct pbft_scan scan;
 	MDB_val k = { 4, "\0\0\0\7" }, v;
 	MDB_cursor *cur;
+	u32 unmarked = 0;
 
 	for (u32 i = 0; i < 10; i++)
 		set(st, i, 1);
@@ -263,6 +291,13 @@ static void test_disorder(void)
 	ok(pbft_scan_next(&scan, &k, &v) == -EIO && st->met_damage,
 	   "a scan reports deleted keys that are out of order as damage");
 	pbft_scan_end(&scan);
+	for (u32 i = 0; i < 10; i++) {
+		u8 key[4] = { [3] = i };
+		const struct pbft_cached *e = pbft_wcache_find(&st->cache, PBFT_TABLE_KV, &(MDB_val){ 4, key });
+
+		unmarked += e->child[0] && !e->child[0]->target;
+	}
+	ok(!unmarked, "it leaves no jump to an entry that may be freed");
 	pbft_store_close(st);
 }
 
@@ -330,6 +365,7 @@ int main(int argc, char **argv)
 	test_random("format 2", true);
 	test_signal();
 	test_trim();
+	test_unsorted();
 	test_bounds();
 	test_queue(false);
 	test_queue(true);
