@@ -186,6 +186,7 @@ static void test_overtaken(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("x-log", 1);
 	struct pbft_digest root;
+	bool staged;
 	u32 i;
 
 	network(src, st);
@@ -195,6 +196,9 @@ static void test_overtaken(struct pbft_store *src)
 		step();
 	pbft_xfer_cancel(peers[0].x);
 	ok(!pbft_xfer_active(peers[0].x) && st->stage_fd < 0, "a fetch can be canceled");
+	staged = !pbft_store_stage(st, 0, &(struct pbft_tree_node){ 0 }, NULL);
+	pbft_xfer_cancel(peers[0].x);
+	ok(staged && st->stage_fd < 0, "that also deletes the pages of a fetch which a restart has ended");
 	test_fill(st, src->head.seq, 1);
 	for (i = 0; i < 100; i++)
 		step();

@@ -446,10 +446,10 @@ void pbft_xfer_stop(struct pbft_xfer *x)
 
 void pbft_xfer_cancel(struct pbft_xfer *x)
 {
-	if (!x->active)
-		return;
-	pbft_xfer_stop(x);
-	pbft_store_unstage(x->st);
+	if (x->active || x->st->stage_fd >= 0)
+		pbft_store_unstage(x->st);
+	if (x->active)
+		pbft_xfer_stop(x);
 }
 
 int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
