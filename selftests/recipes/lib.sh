@@ -64,6 +64,7 @@ boot()
 				ip address add 10.0.0.$number/24 dev eth0"; } || bail "$host does not start"
 	done
 	make_files workstation "${1:-$bin}"
+	mkdir kpbft
 	sh -e "$root/mount" || bail "the workstation has no directories"
 }
 

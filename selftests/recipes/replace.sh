@@ -9,6 +9,7 @@ before() { case $state:$line in 'dead:ssh m2 '*) return 1 ;; esac; }
 
 skip_without etcdctl
 boot
+(cd kpbft && make deb)
 follow start/install.rst 'Start the cluster'
 [ "$state" != dead ] || on m2 systemctl stop pbft@r
 follow operate/replace.rst 'Bring in the new machine' 'A machine that has lost its disk'

@@ -19,7 +19,6 @@ build_release 64ce2b9e pbftctl pbft-kv pbft-etcd || skip_all "this tree has no h
 boot "$old"
 follow start/install.rst 'Start the cluster'
 check_is "all replicas have 0.3.0" "$(on m1 pbftctl cluster | grep -c ' 0.3.0 user')" 4
-make deb && cp build/deb/*.deb .
 write_keys &
 writer=$!
 within 120 [ -s written ] || bail "the client does not write"
