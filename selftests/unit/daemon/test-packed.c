@@ -220,10 +220,20 @@ static void beyond_window(void)
 	   "a client cannot pack more than its window into a batch");
 }
 
+static u64 moves;	/* of LMDB's cursors */
+
+int __real_mdb_cursor_get(MDB_cursor *cur, MDB_val *key, MDB_val *val, MDB_cursor_op op);
+int __wrap_mdb_cursor_get(MDB_cursor *cur, MDB_val *key, MDB_val *val, MDB_cursor_op op);
+
+int __wrap_mdb_cursor_get(MDB_cursor *cur, MDB_val *key, MDB_val *val, MDB_cursor_op op)
+{
+	moves++;
+	return __real_mdb_cursor_get(cur, key, val, op);
+}
+
 /*
- * Deleted keys stay in the write cache as tombstones until a commit, and a scan must skip them. If
- * a READ carries several scans, the first scan must flush the tombstones, so that the later scans
- * need not skip them again.
+ * Deleted keys stay in the write cache as tombstones until a commit, and a scan must skip their
+ * records. If a READ carries several scans, the later ones must not skip them again one by one.
  */
 static void scans_after_deletions(void)
 {
@@ -240,14 +250,16 @@ static void scans_after_deletions(void)
 			       pbft_kv_delete(next_op(), 64, &key, sizeof(key)));
 		if (i % 64 == 63)
 			execute(CLIENT, &packed, packed_len);
+		if (i == 4095 && pbft_store_commit(st))
+			printf("Bail out! %s\n", st->err);
 	}
 	begin(0);
 	add(pbft_kv_list(next_op(), 64, "k", 1, "", 0, 1));
 	add(pbft_kv_list(next_op(), 64, "k", 1, "", 0, 1));
 	read.op_len = packed_len;
-	ok(st->cache.count > 4096 && pbft_apply_read(st, &read, &r, &since) == 1 &&
-	   st->cache.count < 4096,
-	   "a packed READ with scans flushes deleted keys from the write cache");
+	moves = 0;
+	ok(pbft_apply_read(st, &read, &r, &since) == 1 && moves >= 4096 && moves < 4096 + 16 && !st->txn,
+	   "the scans of a packed READ pass deleted keys once, and write nothing");
 }
 
 static void reads(void)
