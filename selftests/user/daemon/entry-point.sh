@@ -30,6 +30,8 @@ skip_without curl
 init_cluster --set Heartbeat=3s
 check "--run needs --dir" exits 2 'needs --dir' pbftctl join "$(bundle 0)" --run
 check "and a replica's bundle" exits 2 'of a replica' pbftctl join cluster/clients.bundle --dir app --run
+check "--dir looks up no user" env LD_PRELOAD="$bin/lacking-host.so" NO_USERS=1 \
+	pbftctl join "$(bundle 0)" --userspace --dir trial
 enter 0
 check "a daemon that waits for the others is live" within 120 answers 0 livez 200
 check "but not ready" answers 0 readyz 503

@@ -4,11 +4,13 @@
  * algorithm $LACKS_ALGORITHM. Socket buffers are capped at $SOCKET_BUFFER_MAX bytes, as by
  * net.core.rmem_max and wmem_max, which a network namespace cannot set. Each fdatasync() takes
  * 40 ms longer if $SLOW_DISK is set, and hangs while the file of that name exists. From the
- * call with the number $FLUSH_FAILS on, it fails.
+ * call with the number $FLUSH_FAILS on, it fails. With $NO_USERS, looking up a user aborts, as
+ * glibc does if it runs out of memory there.
  */
 #include <dlfcn.h>
 #include <errno.h>
 #include <openssl/evp.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <sys/socket.h>
@@ -54,6 +56,13 @@ int setsockopt(int fd, int level, int option, const void *value, socklen_t len)
 	if (limit && (option == SO_RCVBUF || option == SO_SNDBUF) && *(const int *)value > max)
 		value = &max;
 	return REAL(setsockopt)(fd, level, option, value, len);
+}
+
+struct passwd *getpwnam(const char *name)
+{
+	if (getenv("NO_USERS"))
+		abort();
+	return REAL(getpwnam)(name);
 }
 
 int fdatasync(int fd)

@@ -300,7 +300,7 @@ static int check_database(const struct join *j)
 
 static int check_machine(struct join *j)
 {
-	const struct passwd *user = getpwnam(USER);
+	const struct passwd *user = j->userspace && !j->dir ? getpwnam(USER) : NULL;
 	struct pbft_nl *nl;
 	char err[512];
 
