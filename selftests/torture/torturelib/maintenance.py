@@ -89,9 +89,11 @@ def rolling_restart(monitor: Monitor, rng: random.Random, impaired: set[Machine]
             return
 
 
-def _check_restore(snapshot_id: str) -> None:
+def _check_restore(snapshot_id: str, migrated: bool) -> None:
     """Restore the saved snapshot, and check that the database is intact and has all its records."""
-    Path("restored.conf").write_text(re.sub(r"(?m)^Id = 0x.*", "Id = 1", Path(CONF).read_text()))
+    # A migration leaves the cluster file alone, and state format 1 has shorter keys for events.
+    settings = "Id = 1\nStateFormat = 2" if migrated else "Id = 1"
+    Path("restored.conf").write_text(re.sub(r"(?m)^Id = 0x.*", settings, Path(CONF).read_text()))
     shutil.rmtree("restored.db", ignore_errors=True)
     restored = json.loads(output_of("snapshot", "restore", "snapshot", "-c", "restored.conf",
                                     "--db", "restored.db", "--json"))
@@ -139,7 +141,7 @@ def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> No
     monitor.log(text if status else "the cluster confirms it")
     if status and "does not confirm" not in text and not (split and status == EXIT_TIMEOUT):
         raise Failure(text)
-    _check_restore(saved["id"])
+    _check_restore(saved["id"], any(m.migrates for m in monitor.cluster.machines))
     if machine.programs == PROGRAMS:
         status, text = monitor.run_pbftctl("compact", _name(machine), "--db", str(machine.db),
                                            "--timeout", "30")
