@@ -9,6 +9,7 @@
 #include "core/base/pace.h"
 #include "fake-cluster.h"
 #include "lib/ops/kv.h"
+#include "pair-key.h"
 
 static int bind_socket(bool ipv6, struct pbft_node *node)
 {
@@ -34,9 +35,8 @@ static void set_tx_key(struct fake *fk, u32 i)
 		fk->wire.cluster, fk->wire.epoch, i, FAKE_CLIENT, fk->mac
 	};
 
-	pbft_pair_key(&pair, fk->r[i].private_key, fk->r[i].public_key,
-		      fk->client_node.public_key, fk->r[i].key_id, true,
-		      &fk->r[i].tx);
+	pair_key(&pair, fk->r[i].private_key, fk->r[i].public_key, fk->client_node.public_key,
+		 fk->r[i].key_id, true, &fk->r[i].tx);
 }
 
 void fake_init(struct fake *fk, bool ipv6, const char *mac)
@@ -77,8 +77,8 @@ void fake_init(struct fake *fk, bool ipv6, const char *mac)
 		pair = (struct pbft_pair_id){
 			fk->wire.cluster, 1, i, FAKE_CLIENT, fk->mac
 		};
-		pbft_pair_key(&pair, r->private_key, r->public_key,
-			      fk->client_node.public_key, 0, false, &r->rx);
+		pair_key(&pair, r->private_key, r->public_key, fk->client_node.public_key, 0, false,
+			 &r->rx);
 		set_tx_key(fk, i);
 	}
 }

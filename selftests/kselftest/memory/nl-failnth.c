@@ -114,7 +114,7 @@ static int bind_daemon(void)
  */
 static int peer_send(void)
 {
-	return pbft_nl_peer_send(nl, bound.id, 1, "to replica 1", 12);
+	return pbft_nl_peer_send_gso(nl, bound.id, 1, "to replica 1", 12, 12);
 }
 
 /* Use a new socket for each attempt, because a lost answer may still arrive on the old one. */

@@ -149,7 +149,7 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	if (pbft_nl_open(&admin, err, sizeof(err)) ||
-	    pbft_nl_events_open(&events, err, sizeof(err))) {
+	    pbft_nl_connect(&events, NULL, true, err, sizeof(err))) {
 		printf("Bail out! %s\n", err);
 		return 1;
 	}
@@ -158,7 +158,7 @@ int main(int argc, char **argv)
 	pbft_nl_instance_free(in);
 	test_overrun(admin, events, argv[1]);
 	pbft_nl_close(events);
-	if (!ok(!pbft_nl_events_open(&events, err, sizeof(err)),
+	if (!ok(!pbft_nl_connect(&events, NULL, true, err, sizeof(err)),
 		"a new socket subscribes to events"))
 		return 1;
 	test_order(admin, events, argv[1]);

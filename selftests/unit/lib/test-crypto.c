@@ -14,6 +14,7 @@
 
 #include "core/base/kdf.h"
 #include "lib/crypto/crypto.h"
+#include "../pair-key.h"
 #include "../tap.h"
 
 static size_t unhex(u8 *out, const char *hex)
@@ -280,29 +281,29 @@ static void test_pair_keys(enum pbft_mac_kind kind)
 	   !(a[0] & 7) && (a[31] & 0xc0) == 0x40, "generated keys differ and are clamped");
 	pbft_pubkey(pub_a, a);
 	pbft_pubkey(pub_b, b);
-	pbft_pair_key(&ab, a, pub_a, pub_b, 0, true, &tx);
-	pbft_pair_key(&ba, b, pub_b, pub_a, 0, false, &rx);
+	pair_key(&ab, a, pub_a, pub_b, 0, true, &tx);
+	pair_key(&ba, b, pub_b, pub_a, 0, false, &rx);
 	pbft_mac(&tx, "message", 7, mac);
 	ok(pbft_mac_ok(&rx, "message", 7, mac),
 	   "a node verifies a MAC that its peer made with their pair key");
-	pbft_pair_key(&ab, a, pub_a, pub_b, 0, false, &back);
+	pair_key(&ab, a, pub_a, pub_b, 0, false, &back);
 	ok(!pbft_mac_ok(&back, "message", 7, mac),
 	   "a message that is reflected to its sender does not verify");
-	pbft_pair_key(&ba, b, pub_b, pub_a, 1, false, &other);
+	pair_key(&ba, b, pub_b, pub_a, 1, false, &other);
 	ok(!pbft_mac_ok(&other, "message", 7, mac),
 	   "a MAC does not verify under another key generation");
 	ba.epoch++;
-	pbft_pair_key(&ba, b, pub_b, pub_a, 0, false, &other);
+	pair_key(&ba, b, pub_b, pub_a, 0, false, &other);
 	ok(!pbft_mac_ok(&other, "message", 7, mac),
 	   "a MAC does not verify under another epoch's key");
 	ba.epoch--;
 	ba.cluster++;
-	pbft_pair_key(&ba, b, pub_b, pub_a, 0, false, &other);
+	pair_key(&ba, b, pub_b, pub_a, 0, false, &other);
 	ok(!pbft_mac_ok(&other, "message", 7, mac),
 	   "a MAC does not verify under another cluster's key");
 	ba.cluster--;
 	ba.mac = !kind;
-	pbft_pair_key(&ba, b, pub_b, pub_a, 0, false, &other);
+	pair_key(&ba, b, pub_b, pub_a, 0, false, &other);
 	ok(!pbft_mac_ok(&other, "message", 7, mac),
 	   "a MAC does not verify under another MAC algorithm");
 }

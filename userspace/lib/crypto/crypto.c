@@ -229,16 +229,3 @@ void pbft_pair_key_shared(const struct pbft_pair_id *id, const u8 shared[32],
 	explicit_bzero(key, sizeof(key));
 }
 
-int pbft_pair_key(const struct pbft_pair_id *id, const u8 own_private[32],
-		  const u8 own_public[32], const u8 peer_public[32],
-		  u8 key_id, bool tx, struct pbft_mac_key *out)
-{
-	u8 shared[32];
-	int ret = pbft_shared_secret(shared, own_private, peer_public);
-
-	if (ret)
-		return ret;
-	pbft_pair_key_shared(id, shared, own_public, peer_public, key_id, tx, out);
-	explicit_bzero(shared, sizeof(shared));
-	return 0;
-}

@@ -77,11 +77,6 @@ void pbft_pair_key_shared(const struct pbft_pair_id *id, const u8 shared[32],
 			  const u8 own_public[32], const u8 peer_public[32],
 			  u8 key_id, bool tx, struct pbft_mac_key *out);
 
-/* Combine pbft_shared_secret() and pbft_pair_key_shared(). Return 0, or the former's error. */
-int pbft_pair_key(const struct pbft_pair_id *id, const u8 own_private[32],
-		  const u8 own_public[32], const u8 peer_public[32],
-		  u8 key_id, bool tx, struct pbft_mac_key *out);
-
 /*
  * Like pbft_key_load(), but also refuse a file that its group can read. This is for the keys of
  * replicas and administrators.

@@ -197,12 +197,6 @@ int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *
 	return pbft_nl_post(nl, msg);
 }
 
-int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
-		      const void *data, u32 len)
-{
-	return pbft_nl_peer_send_gso(nl, id, peer, data, len, len);
-}
-
 int pbft_nl_peer_send_gso(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
 			  u32 each)
 {

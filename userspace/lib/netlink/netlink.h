@@ -5,7 +5,7 @@
  * Use each socket for only one of these purposes:
  * - administrative commands: pbft_nl_open()
  * - receiving batches to execute, as a replica's daemon: pbft_nl_open(), then pbft_nl_bind()
- * - receiving events: pbft_nl_events_open()
+ * - receiving events: pbft_nl_connect() with @events
  *
  * Unless stated otherwise, the functions return 0 or -errno. After an error, pbft_nl_error() has a
  * message, which is the kernel's (extack) if it sent one. A socket must not be shared between
@@ -266,8 +266,6 @@ int pbft_nl_usage(struct pbft_nl *nl, u32 id, u64 seq, const struct pbft_nl_usag
 int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *r);
 int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 		      const struct pbft_read_answer *ans, const struct pbft_cache_hints *hints);
-int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
-		      const void *data, u32 len);
 /*
  * Send @data to @peer, split into at most 16 datagrams. All but the last have @each bytes. An older
  * module refuses more than one datagram with -EINVAL.
@@ -343,15 +341,12 @@ int pbft_nl_dispatch(struct pbft_nl *nl, const struct pbft_nl_daemon_ops *ops,
 
 /* ---- events ------------------------------------------------------------ */
 
-/* Open a socket that receives the multicast group "events" and nothing else. */
-int pbft_nl_events_open(struct pbft_nl **nl, char *err, size_t errlen);
-
 typedef void (*pbft_nl_event_fn)(void *arg, enum pbft_nl_event event,
 				 const struct pbft_nl_status *st);
 
 /**
  * pbft_nl_events_recv() - dispatch the events that have arrived
- * @nl: from pbft_nl_events_open()
+ * @nl: from pbft_nl_connect() with @events
  * @fn: called for each event
  * @arg: its argument
  *

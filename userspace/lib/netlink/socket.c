@@ -188,11 +188,6 @@ int pbft_nl_open(struct pbft_nl **nl, char *err, size_t errlen)
 	return pbft_nl_connect(nl, NULL, false, err, errlen);
 }
 
-int pbft_nl_events_open(struct pbft_nl **nl, char *err, size_t errlen)
-{
-	return pbft_nl_connect(nl, NULL, true, err, errlen);
-}
-
 void pbft_nl_drop_stash(struct pbft_nl *nl)
 {
 	while (nl->stash) {
