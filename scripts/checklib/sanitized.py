@@ -35,6 +35,7 @@ THREADS = {
     "user-catch-up": "a checkpoint beside a state transfer",
     "user-compact-database": "a checkpoint and the scrub, when the database is replaced",
     "user-state-format": "a checkpoint beside a change of the state format",
+    "user-members-slow-database": "a commit between two checkpoints",
     "user-background-scrub": "the scrub",
     "user-members-directory": "the TCP listener, when it serves certificates across epochs",
     "user-open-clients": "the TCP listener, when it passes requests to the event loop",

@@ -8,7 +8,7 @@
  * it first joins the background thread. It then copies back the Merkle tree, the homomorphic page
  * hashes (sums.h) and the undo log's position.
  *
- * If a write transaction is already open, for example because the cache has overflowed, the main
+ * If a write transaction is already open, for example after the repair of a page, the main
  * thread commits the checkpoint itself. LMDB cannot pass a write transaction to another thread.
  */
 #include <errno.h>
@@ -22,7 +22,9 @@ struct pbft_background {
 	struct pbft_store writer;	/* the commit thread's own copy of the store */
 	struct buf changes;		/* the new contents of the changed records */
 	u64 oldest;			/* oldest snapshot that the undo log must still cover */
+	u64 durable;			/* the last batch that was committed before */
 	struct pbft_worker *worker;
+	bool checkpoint;		/* or else only a commit */
 	bool running;			/* the thread's result has not been collected */
 	bool pending;			/* the checkpoint's digest has not been collected yet */
 	/* The thread's error. It is never cleared, because a failed commit has lost its changes. */
@@ -50,7 +52,8 @@ static int run(void *arg)
 	struct pbft_background *b = arg;
 
 	b->err = write_changes(&b->writer, &b->changes) ?:
-		 pbft_store_write_checkpoint(&b->writer, b->oldest);
+		 b->checkpoint ? pbft_store_write_checkpoint(&b->writer, b->oldest) :
+				 pbft_store_commit_tree(&b->writer);
 	if (b->err)
 		pbft_store_abort(&b->writer);
 	return b->err;
@@ -101,7 +104,7 @@ static int finish(struct pbft_store *st, struct pbft_background *b)
 	if (b->changes.cap > CHANGES_KEPT)
 		buf_free(&b->changes);
 	b->root = st->tree.root.digest;
-	return b->err ? 0 : pbft_store_take_snapshot(st, b->head.seq);
+	return b->err || !b->checkpoint ? 0 : pbft_store_take_snapshot(st, b->head.seq);
 }
 
 bool pbft_store_busy(const struct pbft_store *st)
@@ -129,7 +132,12 @@ int pbft_store_join(struct pbft_store *st)
 	return b->err;
 }
 
-int pbft_store_checkpoint_start(struct pbft_store *st)
+static bool can_hand_over(const struct pbft_store *st)
+{
+	return !st->txn && st->opts.background && st->opts.sync != PBFT_SYNC_ALWAYS;
+}
+
+static int start(struct pbft_store *st, bool checkpoint)
 {
 	struct pbft_background *b = st->background ?: calloc(1, sizeof(*b));
 	int err;
@@ -141,8 +149,10 @@ int pbft_store_checkpoint_start(struct pbft_store *st)
 	if (err)
 		return err;
 	b->head = st->head;
-	if (st->txn || !st->opts.background || st->opts.sync == PBFT_SYNC_ALWAYS) {
-		err = pbft_store_checkpoint(st, &b->root);
+	b->durable = st->committed;
+	b->checkpoint = checkpoint;
+	if (!can_hand_over(st)) {
+		err = checkpoint ? pbft_store_checkpoint(st, &b->root) : pbft_store_commit(st);
 		b->pending = !err;
 		return err;
 	}
@@ -151,7 +161,7 @@ int pbft_store_checkpoint_start(struct pbft_store *st)
 	err = pbft_wcache_export(st, &b->changes);
 	if (err)
 		return err;
-	b->oldest = pbft_store_evict_snapshots(st);
+	b->oldest = checkpoint ? pbft_store_evict_snapshots(st) : 0;
 	copy_to_writer(st, &b->writer);
 	b->pending = true;
 	b->worker = b->worker ?: pbft_worker_new(run, b);
@@ -160,6 +170,20 @@ int pbft_store_checkpoint_start(struct pbft_store *st)
 		return 0;
 	run(b);
 	return finish(st, b) ?: pbft_store_join(st);
+}
+
+int pbft_store_checkpoint_start(struct pbft_store *st)
+{
+	return start(st, true);
+}
+
+int pbft_store_commit_soon(struct pbft_store *st, u64 seq)
+{
+	if (seq <= (pbft_store_busy(st) ? st->background->durable : st->committed))
+		return 0;
+	if (!can_hand_over(st))
+		return pbft_store_commit(st);
+	return pbft_store_checkpoint_pending(st) ? 1 : start(st, false) ?: 1;
 }
 
 bool pbft_store_checkpoint_pending(const struct pbft_store *st)
@@ -185,7 +209,7 @@ int pbft_store_checkpoint_collect(struct pbft_store *st, bool wait, struct pbft_
 		return b->err;
 	*head = b->head;
 	*root = b->root;
-	return 1;
+	return b->checkpoint;
 }
 
 void pbft_background_free(struct pbft_store *st)

@@ -8,11 +8,11 @@
 /* If the cache has more bytes than this, a commit evicts its clean records. */
 #define BYTES_KEPT	(2u << 20)
 /*
- * If the cache has more bytes than this, it is written to LMDB before the commit. The executing
- * thread then has to commit, so a store with a thread for that gets room for several checkpoints.
+ * If the cache has more bytes than this, it is written to LMDB, and the executing thread has to
+ * commit. A store with a thread for that makes room between two batches, at half of its limit.
  */
 #define BYTES_MAX	(32u << 20)
-#define BYTES_MAX_BACKGROUND	(128u << 20)
+#define BYTES_MAX_BACKGROUND	(256u << 20)
 #define SPILLED_MAX	(48u << 20)
 
 static bool is_cached(enum pbft_table table)
@@ -313,11 +313,16 @@ int pbft_wcache_export(struct pbft_store *st, struct buf *out)
 	return write_dirty(st, out);
 }
 
-int pbft_wcache_commit_spilled(struct pbft_store *st)
+static bool is_full(const struct pbft_store *st)
 {
-	if (!st->txn || st->cache.spilled <= SPILLED_MAX)
-		return 0;
-	return pbft_tentative_confirm(st) ?: pbft_store_commit(st);
+	return st->txn ? st->cache.spilled > SPILLED_MAX : st->cache.bytes > BYTES_MAX_BACKGROUND / 2;
+}
+
+int pbft_wcache_make_room(struct pbft_store *st)
+{
+	if (is_full(st) && !pbft_store_busy(st))
+		pbft_wcache_trim(st);
+	return !is_full(st) ? 0 : pbft_tentative_confirm(st) ?: pbft_store_commit_soon(st, st->head.seq);
 }
 
 void pbft_wcache_trim(struct pbft_store *st)

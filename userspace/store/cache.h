@@ -92,9 +92,9 @@ void pbft_wcache_free(struct pbft_store *st);
  */
 int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, MDB_val *val);
 /*
- * LMDB keeps a transaction's pages in memory. If they are many, commit them without waiting for a
- * checkpoint. Call this just before a batch, because it makes a tentative batch final.
+ * If the cache or LMDB's transaction is large, commit without waiting for a checkpoint. Return 1
+ * until that is done. Call this just before a batch, because it makes a tentative batch final.
  */
-int pbft_wcache_commit_spilled(struct pbft_store *st);
+int pbft_wcache_make_room(struct pbft_store *st);
 
 #endif /* PBFT_STORE_CACHE_H */

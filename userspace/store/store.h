@@ -152,6 +152,11 @@ int pbft_store_root(struct pbft_store *st, struct pbft_digest *root);
  */
 int pbft_store_checkpoint_start(struct pbft_store *st);
 /*
+ * Return 0 if batch @seq is durable, or -errno. Otherwise return 1, and commit in the thread unless
+ * that has work. Such a commit is pending until it is collected like a checkpoint, without a result.
+ */
+int pbft_store_commit_soon(struct pbft_store *st, u64 seq);
+/*
  * Get the result of pbft_store_checkpoint_start(). Return 1 with its head and digest once it is
  * durable, 0 if none was started or if it is still running and @wait is false, or -errno with
  * st->err.

@@ -321,7 +321,7 @@ static void test_shared_memory(void)
 	while (rq_store->used < 70 * MIB) {
 		add_strings(HOSTILE);
 		rq_run();
-		rq_must(pbft_wcache_commit_spilled(rq_store));
+		rq_must(pbft_wcache_make_room(rq_store));
 	}
 	ok(rq_store->committed, "large writes are committed without waiting for a checkpoint");
 	used = rq_store->used;

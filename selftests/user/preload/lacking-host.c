@@ -3,9 +3,9 @@
  * For LD_PRELOAD: a machine that lacks what the test machine has. libcrypto does not find the
  * algorithm $LACKS_ALGORITHM. Socket buffers are capped at $SOCKET_BUFFER_MAX bytes, as by
  * net.core.rmem_max and wmem_max, which a network namespace cannot set. Each fdatasync() takes
- * 40 ms longer if $SLOW_DISK is set, and hangs while the file of that name exists. From the
- * call with the number $FLUSH_FAILS on, it fails. With $NO_USERS, looking up a user aborts, as
- * glibc does if it runs out of memory there.
+ * 40 ms longer if $SLOW_DISK is set, and hangs while the file of that name exists. $SLOW_FILE
+ * limits that to one file. From the call with the number $FLUSH_FAILS on, it fails. With $NO_USERS,
+ * looking up a user aborts, as glibc does if it runs out of memory there.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <strings.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define REAL(function)	((typeof(function) *)dlsym(RTLD_NEXT, #function))
@@ -65,12 +66,20 @@ struct passwd *getpwnam(const char *name)
 	return REAL(getpwnam)(name);
 }
 
+static int is_slow(int fd)
+{
+	const char *only = getenv("SLOW_FILE");
+	struct stat a, b;
+
+	return !only || (!fstat(fd, &a) && !stat(only, &b) && a.st_ino == b.st_ino);
+}
+
 int fdatasync(int fd)
 {
 	const char *hangs = getenv("SLOW_DISK"), *fails = getenv("FLUSH_FAILS");
 	static int calls;
 
-	while (hangs && !usleep(40000) && !access(hangs, F_OK))
+	while (hangs && is_slow(fd) && !usleep(40000) && !access(hangs, F_OK))
 		;
 	if (fails && __atomic_add_fetch(&calls, 1, __ATOMIC_RELAXED) >= atoi(fails)) {
 		errno = EIO;

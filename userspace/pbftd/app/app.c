@@ -124,6 +124,7 @@ struct pbft_app *pbft_app_create(struct pbft_store *st, u32 null_reply)
 		return NULL;
 	app->st = st;
 	app->open = &app->groups[0];
+	INIT_LIST_HEAD(&app->deferred);
 	pbft_waiters_init(&app->waiters, st);
 	pbft_read_queue_init(&app->reads);
 	app->results = calloc(PBFT_BATCH_MAX, sizeof(*app->results));
@@ -147,6 +148,7 @@ void pbft_app_destroy(struct pbft_app *app)
 {
 	if (!app)
 		return;
+	pbft_app_dequeue(app, false);
 	pbft_waiters_destroy(&app->waiters);
 	pbft_read_queue_clear(&app->reads);
 	pbft_recovery_destroy(app->recovery);
@@ -169,6 +171,7 @@ static int reset_for_bind(struct pbft_app *app)
 	if (!app->st)
 		return 0;
 	pbft_app_collect(app, true);
+	pbft_app_dequeue(app, false);
 	check_store(app, pbft_tentative_rollback(app->st) ?: pbft_store_commit(app->st));
 	if (failed(app))
 		return -EIO;
@@ -256,14 +259,15 @@ void pbft_app_discard(struct pbft_app *app, u64 seq)
 void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head,
 			  const struct pbft_digest *root, u64 peers)
 {
-	if (failed(app) || is_held(app))
+	const struct app_call call = { PBFT_OUT_FETCH_STATE, *head, .root = *root, .peers = peers };
+
+	if (pbft_app_defer(app, call) || failed(app) || is_held(app))
 		return;
 	if (!app->st) {
 		app->null_seq = head->seq;
 		xfer_installed(app, head->seq, root);
 		return;
 	}
-	pbft_app_collect(app, true);
 	if (pbft_store_differs(app->st, head->seq, root)) {
 		app->backend->diverged_at = now_ns();
 		pbft_trace_start(&app->trace, now_ns(), head->seq);
@@ -338,6 +342,8 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 		return;
 	pbft_app_serve_reads(app, now);
 	if (pbft_app_collect(app, false) || delay_expired(app))
+		pbft_app_flush(app);
+	if (pbft_app_dequeue(app, true))
 		pbft_app_flush(app);
 	if (pbft_xfer_deadline(app->xfer) <= now) {
 		pbft_app_flush(app);

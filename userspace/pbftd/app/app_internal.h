@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The state of the application layer, shared by app.c, batches.c and reads.c.
+ * The state of the application layer, shared by app.c, batches.c, deferred.c and reads.c.
  *
  * After the first error the application executes and answers nothing, so the cluster sees a crashed
  * replica. The replicated log retains the batches that the application has missed.
@@ -48,6 +48,18 @@ struct app_fetch {
 	u64 peers;
 };
 
+/* The arguments of a call of the backend that must keep its place among the batches. */
+struct app_call {
+	u8 type;		/* PBFT_OUT_APPLY, _UNDO, _CONFIRM, _SNAPSHOT or _FETCH_STATE */
+	struct pbft_log_head head;
+	const struct pbft_store_req *reqs;
+	u32 count;
+	bool tentative;
+	struct pbft_digest root;
+	u64 peers, proposed_time;
+	struct list_head node;
+};
+
 struct pbft_app {
 	struct pbft_backend *backend;
 	struct pbft_store *st;
@@ -63,6 +75,8 @@ struct pbft_app {
 	 */
 	struct app_fetch fetch;
 	bool checkpoint_waits;	/* a checkpoint of the present state waits for the previous one */
+	struct list_head deferred;	/* calls that wait for the commit thread (deferred.c) */
+	bool resumes;		/* the next call is the first of those */
 	u64 rebind_at;		/* see drop_for_repair() */
 	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce announce;
@@ -144,6 +158,10 @@ static inline bool may_cache(const struct pbft_app *app)
  * started, or if it is still running and @wait is false.
  */
 bool pbft_app_collect(struct pbft_app *app, bool wait);
+/* Queue a copy of @call and return true, unless it can run now. */
+bool pbft_app_defer(struct pbft_app *app, struct app_call call);
+/* Run the queued calls that can run now, or else drop all. Return false if there were none. */
+bool pbft_app_dequeue(struct pbft_app *app, bool run);
 void pbft_app_report_progress(struct pbft_app *app, u64 now);
 
 /* Answer the read-only requests that were waiting for a change, a timeout or their turn. */

@@ -5,7 +5,6 @@
 #include "apply/recent.h"
 #include "core/base/epoch.h"
 #include "snapshot/attest.h"
-#include "store/cache.h"
 
 static struct pbft_cache_hints hints_for(struct pbft_app *app, u64 seq)
 {
@@ -199,15 +198,16 @@ static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 		    const struct pbft_store_req *reqs, u32 count, bool tentative)
 {
+	const struct app_call call = { PBFT_OUT_APPLY, *head, reqs, count, .tentative = tentative };
 	struct app_answer *a;
 
+	if (count > PBFT_BATCH_MAX)
+		fail(app, "a batch exceeds the maximum number of requests");
+	else if (pbft_app_defer(app, call))
+		return;
 	app->dropping |= tentative && app->stopping;
 	if (must_drop_batch(app, head->seq))
 		return;
-	if (count > PBFT_BATCH_MAX) {
-		fail(app, "a batch exceeds the maximum number of requests");
-		return;
-	}
 	if (!app->st) {
 		null_apply(app, head->seq, count);
 		return;
@@ -217,19 +217,14 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	if (app->xfer && count)
 		pbft_xfer_account_work(app->xfer);
 	app->fetch.wanted = false;
-	/* Only a module of 0.3.0 delivers a batch now. No checkpoint may be left out, so wait. */
-	if (app->checkpoint_waits) {
-		check_store(app, pbft_store_join(app->st));
-		pbft_app_collect(app, false);
-	}
+	/* Take the time first, because next_answer() can make the backend deliver another batch. */
+	app->st->apply->proposed_time = app->backend->proposed_time;
 	a = next_answer(app, head->seq);
 	if (!a)
 		return;
-	app->st->apply->proposed_time = app->backend->proposed_time;
 	app->st->opts.uses_limit_ids = app->backend->uses_limit_ids;
 	app->st->opts.uses_subclient_ids = app->backend->uses_subclient_ids;
 	check_store(app, pbft_offers_enable(app->st, app->backend->takes_entries));
-	check_store(app, pbft_wcache_commit_spilled(app->st));
 	check_store(app, pbft_announce_batch(&app->announce, head->time));
 	if (failed(app))
 		return;
@@ -247,7 +242,8 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 /* Roll back the tentative batch @seq. Its queued results are still sent to the backend. */
 void pbft_app_undo(struct pbft_app *app, u64 seq)
 {
-	if (must_drop_batch(app, seq))
+	if (pbft_app_defer(app, (struct app_call){ PBFT_OUT_UNDO, .head.seq = seq }) ||
+	    must_drop_batch(app, seq))
 		return;
 	if (!app->st) {
 		app->null_seq = seq - 1;
@@ -261,13 +257,14 @@ void pbft_app_undo(struct pbft_app *app, u64 seq)
 
 void pbft_app_confirm(struct pbft_app *app)
 {
-	if (app->st && !failed(app))
+	if (app->st && !pbft_app_defer(app, (struct app_call){ .type = PBFT_OUT_CONFIRM }) &&
+	    !failed(app))
 		check_store(app, pbft_tentative_confirm(app->st));
 }
 
 bool pbft_app_is_tentative(const struct pbft_app *app)
 {
-	return app->st && app->st->tentative.where != PBFT_TENTATIVE_NONE;
+	return app->st && (app->st->tentative.where != PBFT_TENTATIVE_NONE || !list_empty(&app->deferred));
 }
 
 void pbft_app_end_tentative(struct pbft_app *app)
@@ -316,7 +313,8 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 {
 	struct pbft_digest none = { 0 };	/* all zero: the null service has no state */
 
-	if (must_drop_batch(app, seq))
+	if (pbft_app_defer(app, (struct app_call){ PBFT_OUT_SNAPSHOT, .head.seq = seq }) ||
+	    must_drop_batch(app, seq))
 		return;
 	if (!app->st) {
 		check_backend(app, app->backend->ops->checkpointed(app->backend,
@@ -331,9 +329,6 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 		return;
 	}
 	app->checkpoint_waits = true;
-	/*
-	 * Wait for the digest of an epoch's last checkpoint, because the daemon must sign it next.
-	 */
-	pbft_app_collect(app, pbft_apply_epoch_end(app->st));
+	pbft_app_collect(app, false);
 	pbft_app_flush(app);
 }

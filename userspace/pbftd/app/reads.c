@@ -114,10 +114,10 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 		return;
 	}
 	/*
-	 * Drop the read if it cannot execute now, for example because results are still being sent.
-	 * Other replicas can answer the client.
+	 * Drop the read if it cannot execute now, for example because results are still being sent,
+	 * or an earlier batch is deferred. Other replicas can answer the client.
 	 */
-	if (!can_read(app))
+	if (!can_read(app) || !list_empty(&app->deferred))
 		return;
 	if (app->xfer)
 		pbft_xfer_account_work(app->xfer);

@@ -55,14 +55,14 @@ static int store_failed(struct pbft_manager *s, int rc)
 
 /*
  * Has the membership in the store changed since we copied it? Return false if the store still has
- * the membership of an earlier epoch.
+ * the membership of an earlier epoch, or while our copy waits, which later changes must not prolong.
  */
 static bool state_changed(const struct pbft_manager *s)
 {
 	const struct pbft_members *m = &s->st->members;
 
-	return s->backend && m->bytes && m->now->cfg.epoch == s->config.cluster->cfg.epoch &&
-	       !pbft_members_match(&s->members, m->bytes);
+	return s->backend && !s->changed && m->bytes &&
+	       m->now->cfg.epoch == s->config.cluster->cfg.epoch && !pbft_members_match(&s->members, m->bytes);
 }
 
 static int read_state(struct pbft_manager *s)
@@ -79,6 +79,7 @@ static int read_state(struct pbft_manager *s)
 	if (!rc && state_changed(s)) {
 		rc = pbft_members_decode(&s->members, st->members.bytes, st->members.len);
 		s->changed = !rc;
+		s->changed_by = st->head.seq;
 	}
 	return store_failed(s, rc);
 }
@@ -120,16 +121,16 @@ static int apply_changes(struct pbft_manager *s)
 {
 	const struct pbft_cluster *c = s->members.now;
 	struct pbft_node_config *p = &s->config;
-	int rc;
+	int rc = is_later(c, p) ? pbft_store_commit_soon(s->st, s->changed_by) : 0;
 
-	s->changed = false;
-	if (!is_later(c, p))
-		return 0;
+	s->changed = rc > 0;
+	if (rc || !is_later(c, p))
+		return store_failed(s, min(rc, 0));
 	if (!p->own || c->change != p->cluster->change)
 		pbft_log(LOG_NOTICE,
 			 "switching to the cluster file that the replicas have agreed on (epoch %u, change %u); the daemon saves its own copy, and uses that instead of the file given with -c",
 			 c->cfg.epoch, c->change);
-	rc = store_failed(s, pbft_store_commit(s->st)) ?: pbft_node_adopt(p, c);
+	rc = pbft_node_adopt(p, c);
 	s->st->opts.file = p->cluster;
 	if (rc || !p->self)
 		return rc ?: PBFT_RESTART_REPLICA;
@@ -270,7 +271,7 @@ static int manage(struct pbft_manager *s, u64 now)
 	s->task->due = min(s->task->due, pbft_clone_tick(&s->listeners.clone, &s->config, now));
 	pbft_detect_failures(s, now);
 	s->task->due = min(s->task->due, pbft_member_client_tick(s, now));
-	if (s->changed)
+	if (s->changed && !s->backend)
 		s->task->due = now;
 	return 0;
 }
@@ -284,7 +285,7 @@ static int run(struct pbft_task *t, u64 now)
 	pbft_key_file_check(&s->config, now);
 	if (s->backend && s->members.next)
 		pbft_readiness_batch(&s->member_client.readiness, s->st->head.seq, s->st->apply->time);
-	if (!s->st || (now < t->due && !state_changed(s) && !root_to_sign(s)))
+	if (!s->st || (now < t->due && !s->changed && !state_changed(s) && !root_to_sign(s)))
 		return 0;
 	return pbft_daemon_error(t->d, manage(s, now), s->config.err);
 }
