@@ -84,7 +84,8 @@ int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *m, st
 
 void pbft_mvcc_watch_close(struct pbft_mvcc_watch *w)
 {
-	w->fn = NULL;
+	if (w)
+		w->fn = NULL;
 }
 
 s64 pbft_mvcc_watch_revision(const struct pbft_mvcc_watch *w)
