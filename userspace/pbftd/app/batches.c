@@ -6,6 +6,8 @@
 #include "core/base/epoch.h"
 #include "snapshot/attest.h"
 
+#define CALL(what, batch)	((struct app_call){ PBFT_OUT_##what, .head.seq = (batch) })
+
 static struct pbft_cache_hints hints_for(struct pbft_app *app, u64 seq)
 {
 	const struct pbft_entries entries = pbft_offered_writes(app->st, seq);
@@ -242,8 +244,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 /* Roll back the tentative batch @seq. Its queued results are still sent to the backend. */
 void pbft_app_undo(struct pbft_app *app, u64 seq)
 {
-	if (pbft_app_defer(app, (struct app_call){ PBFT_OUT_UNDO, .head.seq = seq }) ||
-	    must_drop_batch(app, seq))
+	if (pbft_app_defer(app, CALL(UNDO, seq)) || must_drop_batch(app, seq))
 		return;
 	if (!app->st) {
 		app->null_seq = seq - 1;
@@ -257,8 +258,7 @@ void pbft_app_undo(struct pbft_app *app, u64 seq)
 
 void pbft_app_confirm(struct pbft_app *app)
 {
-	if (app->st && !pbft_app_defer(app, (struct app_call){ .type = PBFT_OUT_CONFIRM }) &&
-	    !failed(app))
+	if (app->st && !pbft_app_defer(app, CALL(CONFIRM, 0)) && !failed(app))
 		check_store(app, pbft_tentative_confirm(app->st));
 }
 
@@ -313,8 +313,7 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 {
 	struct pbft_digest none = { 0 };	/* all zero: the null service has no state */
 
-	if (pbft_app_defer(app, (struct app_call){ PBFT_OUT_SNAPSHOT, .head.seq = seq }) ||
-	    must_drop_batch(app, seq))
+	if (pbft_app_defer(app, CALL(SNAPSHOT, seq)) || must_drop_batch(app, seq))
 		return;
 	if (!app->st) {
 		check_backend(app, app->backend->ops->checkpointed(app->backend,
