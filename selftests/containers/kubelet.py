@@ -5,7 +5,7 @@ This pulls the images of the pods in the namespace kpbft, and runs them with bub
 network namespace on the bridge "pods" and with an address that no pod had before. It reports
 their readiness, and publishes the services' names through dnsmasq. It prints a line for an
 image's user, and for each pod that starts, first becomes ready, or exits. Unlike a kubelet, it
-kills nothing for being slow.
+kills nothing for being slow, unless a pod is deleted with --now.
 
 The current directory gets images/TAG, logs/POD, pids/POD, pods/UID with the Secrets of each pod,
 and claims/UID for each persistent volume.
@@ -112,6 +112,7 @@ class Pod(threading.Thread):
             section, field = entry["valueFrom"]["fieldRef"]["fieldPath"].split(".")
             self.environment[entry["name"]] = pod[section][field]
         self.deleted = threading.Event()
+        self.stop_signal = signal.SIGTERM
         self.ready: bool | None = None
         self.was_ready = False
 
@@ -225,7 +226,7 @@ class Pod(threading.Thread):
         # Process 1 ignores the signal until it has a handler.
         while process.poll() is None:
             try:
-                os.kill(pid, signal.SIGTERM)
+                os.kill(pid, self.stop_signal)
                 process.wait(10)
             except (ProcessLookupError, subprocess.TimeoutExpired):
                 pass
@@ -291,6 +292,8 @@ def main() -> None:
                 pods[uid] = Pod(pod, next(numbers))
                 pods[uid].start()
             if "deletionTimestamp" in pod["metadata"]:
+                if pod["metadata"]["deletionGracePeriodSeconds"] == 1:
+                    pods[uid].stop_signal = signal.SIGKILL
                 pods[uid].deleted.set()
         if (text := "".join(hosts())) != names.read_text("ascii"):
             names.write_text(text, "ascii")

@@ -108,8 +108,8 @@ check "the budget refuses to evict another" fails_with 'disruption budget' evict
 follow 'agree forget'
 check "the replica is ready again" all_ready
 cat <&3 >remaining
-turn_to 'From the manifest of 0.3.0'
-check "the page's other commands are those of old-manifest.sh" cmp remaining commands
+turn_to 'Restoring a backup'
+check "the page goes on with the restore" cmp remaining commands
 
 quiet agree rekey && lose_volume pbft-2
 ok $? "the same replica loses its volume again, after a rekey"
@@ -133,4 +133,19 @@ ok $? "gateways also start with the cluster file of an earlier epoch"
 # Without replica 0, every quorum includes the new replica and those that have lost their volumes.
 kill -STOP "$(pid_of pbft-0-0)"
 check "the replaced replica votes while another one hangs" writes_go_on
+kill -CONT "$(pid_of pbft-0-0)"
+
+stop_writer
+quiet kubectl exec pbft-0-0 -- pbftctl wait /var/lib/pbft/r/db --synced --timeout 10min
+turn_to Backups
+follow 'snapshot verify'
+check "a key is written after the backup" retry 300 quiet client put later later
+turn_to 'Restoring a backup'
+follow 'status deployment'
+retry 300 read_all
+check_is "the restored cluster lacks that key" "$(client get later 2>&1)" ''
+check_is "it has the replicas of the manifest" "$(members)" "$(voters 0 1 2 4)"
+cat <&3 >remaining
+turn_to 'From the manifest of 0.3.0'
+check "the page's other commands are those of old-manifest.sh" cmp remaining commands
 end_test

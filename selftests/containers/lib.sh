@@ -160,10 +160,11 @@ start_writer()
 	check "a client writes through the gateways" writes_go_on || give_up "$(tail -n 1 writer.log)"
 }
 
+stop_writer() { [ -e enough ] || { : >enough && wait "$writer"; }; }
+
 end_test()
 {
-	: >enough
-	wait "$writer"
+	stop_writer
 	retry 300 read_all
 	check_is "none of the $(wc -l <written) acknowledged writes is lost" "$(grep -vxFf stored written)" ''
 	diag "$(grep -c ^Error writer.log) writes have failed"
