@@ -56,6 +56,29 @@ before()
 	return 0
 }
 
+# Stand in for the kubelet, which runs etcd while its manifest exists, and notices a change late.
+kubelet()
+{
+	while :; do
+		until [ ! -e "$manifest" ]; do sleep 2; done
+		on app1 systemctl stop etcd
+		until [ -e "$manifest" ]; do sleep 2; done
+		on app1 systemctl start etcd
+	done
+}
+
+# Define the page's functions for kubeadm, and fetch the client certificate as it says.
+use_kubeadm()
+{
+	manifest=$MACHINES/app1/etc/kubernetes/manifests/etcd.yaml
+	install -D /dev/null "$manifest" && on app1 mount -n --bind "$MACHINES/app1/root" /root &&
+		mv etcdctl.crt "$MACHINES/app1$PKI/healthcheck-client.crt" &&
+		mv etcdctl.key "$MACHINES/app1$PKI/healthcheck-client.key" && rm ca.crt || return
+	kubelet >kubelet.log 2>&1 &
+	line=$(sed -n '/^\*\*With kubeadm/,/^From etcd/s/^    //p' "$USER_TEST/Documentation/$page")
+	typed
+}
+
 skip_without etcd etcdctl etcdutl openssl
 certificate ca
 certificate server -CA ca.crt -CAkey ca.key -addext subjectAltName=DNS:app1,IP:127.0.0.1
@@ -89,6 +112,11 @@ check "it also has the key outside the role" cmp outside now
 sed -n '/^Before a second attempt/,/^``/s/^    //p' "$USER_TEST/Documentation/$page" >aside
 sh -e aside >messages 2>&1
 ok $? "the first cluster is put aside" messages
+before() { :; }
+use_kubeadm
+ok $? "the commands for kubeadm fetch its client certificate" messages
 follow $page 'From etcd' 'Back to etcd'
-check "a second move brings all values too" is_intact
+check "a second move, with kubeadm's functions, brings all values too" is_intact
+follow $page 'Back to etcd'
+check "so does the way back" is_intact
 done_testing
