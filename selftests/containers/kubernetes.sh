@@ -141,7 +141,8 @@ turn_to Backups
 follow 'snapshot verify'
 check "a key is written after the backup" retry 300 quiet client put later later
 turn_to 'Restoring a backup'
-follow 'status deployment'
+follow 'agree revoke'
+check_is "only the new operator's key is left" "$(ctl members </dev/null | grep -c '; 1 clients;')" 1
 retry 300 read_all
 check_is "the restored cluster lacks that key" "$(client get later 2>&1)" ''
 check_is "it has the replicas of the manifest" "$(members)" "$(voters 0 1 2 4)"

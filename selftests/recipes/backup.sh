@@ -18,14 +18,15 @@ for round in first second; do
 	through_gateway put greeting mistake >/dev/null || bail "the gateway does not write"
 	follow operate/backup.rst Restoring
 	check_is "the $round restore brings the value back" "$(greeting)" hello
+	check_is "only app1 and the new operator are clients" "$(pbftctl members | grep -c '; 2 clients;')" 1
 done
 
-hourly && cksum /var/backups/pbft.?? >saved
-ok $? "the line for cron saves a snapshot" messages
+hourly && [ ! -s messages ] && cksum /var/backups/pbft.?? >saved
+ok $? "the line for cron saves a snapshot silently" messages
 sed -n '/^Several of these cases/,/^More/s/^    //p' "$USER_TEST/Documentation/operate/backup.rst" >job
 sh -e job >messages 2>&1 && [ -s m1.backup ]
 ok $? "a stopped replica is saved" messages
 on m1 'rm -r /var/lib/pbft/r'
-! hourly && cksum /var/backups/pbft.?? | cmp - saved
+! hourly && [ -s messages ] && cksum /var/backups/pbft.?? | cmp - saved
 ok $? "it fails and keeps that snapshot when m1 has lost its disk" messages
 done_testing
