@@ -112,7 +112,7 @@ const char *control_path(const char *name)
 static int no_module(const struct command *cmd, const char *err, int rc)
 {
 	return failed(cmd, "%s%s", err, rc != -ENOENT ? "" :
-		      " A userspace replica is named by the path of its database, such as ./db");
+		      " If no replica runs on this machine, run the command on one that has a replica. A userspace replica is named by the path of its database, such as ./db");
 }
 
 static int connect_replica(const struct command *cmd, const char *name, bool events,
