@@ -9,10 +9,11 @@
 #define BYTES_KEPT	(2u << 20)
 /*
  * If the cache has more bytes than this, it is written to LMDB, and the executing thread has to
- * commit. A store with a thread for that makes room between two batches, at half of its limit.
+ * commit. A store with a thread for that commits between two batches long before its limit.
  */
 #define BYTES_MAX	(32u << 20)
 #define BYTES_MAX_BACKGROUND	(256u << 20)
+/* A commit begins when this many bytes have changed. Clients may have to wait for one such commit. */
 #define SPILLED_MAX	(48u << 20)
 
 static bool is_cached(enum pbft_table table)
@@ -313,20 +314,20 @@ int pbft_wcache_export(struct pbft_store *st, struct buf *out)
 	return write_dirty(st, out);
 }
 
-static bool is_full(const struct pbft_store *st)
-{
-	return st->txn ? st->cache.spilled > SPILLED_MAX : st->cache.bytes > BYTES_MAX_BACKGROUND / 2;
-}
-
 int pbft_wcache_make_room(struct pbft_store *st)
 {
-	if (is_full(st) && !pbft_store_busy(st))
-		pbft_wcache_trim(st);
-	return !is_full(st) ? 0 : pbft_tentative_confirm(st) ?: pbft_store_commit_soon(st, st->head.seq);
+	const struct pbft_wcache *c = &st->cache;
+
+	if (st->txn ? c->spilled <= SPILLED_MAX : c->bytes <= c->spilled + SPILLED_MAX)
+		return 0;
+	if (pbft_store_checkpoint_pending(st))
+		return 1;
+	return pbft_tentative_confirm(st) ?: min(pbft_store_commit_soon(st, st->head.seq), 0);
 }
 
 void pbft_wcache_trim(struct pbft_store *st)
 {
+	st->cache.spilled = 0;
 	if (st->cache.bytes > BYTES_KEPT)
 		drop(&st->cache, false);
 }

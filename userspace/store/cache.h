@@ -92,8 +92,8 @@ void pbft_wcache_free(struct pbft_store *st);
  */
 int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, MDB_val *val);
 /*
- * If the cache or LMDB's transaction is large, commit without waiting for a checkpoint. Return 1
- * until that is done. Call this just before a batch, because it makes a tentative batch final.
+ * If much has changed, begin a commit without waiting for a checkpoint, or return 1 if the thread is
+ * busy. Call this just before a batch, because it makes a tentative batch final.
  */
 int pbft_wcache_make_room(struct pbft_store *st);
 

@@ -151,7 +151,7 @@ struct pbft_wcache {
 	u32 n_dirty;
 	size_t bytes;
 	u64 changes;		/* rises whenever a key of the service may have changed */
-	size_t spilled;		/* bytes that have moved from here into the open transaction */
+	size_t spilled;		/* bytes that have gone to the transaction or the commit thread */
 	struct pbft_cached *root;	/* root of the treap that sorts the keys, if @ordered */
 	/* A range scan has run since the last cache eviction, so keep the keys sorted. */
 	bool scanned;

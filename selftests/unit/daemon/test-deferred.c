@@ -17,7 +17,7 @@
 
 #define PUTS	32
 #define LARGE	60000
-/* This many batches of large values exceed the cache's 128 MiB. */
+/* This many batches of large values need three commits between two checkpoints. */
 #define MANY	80
 
 static struct pbft_backend backend = { .voters = { .n = 4, .total = 4, .faults = 1 } };
@@ -182,7 +182,7 @@ static void test_full_cache(void)
 	pbft_app_confirm(app);
 	pbft_app_snapshot(app, delivered);
 	pbft_app_tick(app, now_ns());
-	ok(executed > first && executed < first + MANY && st->cache.bytes < 140u << 20,
+	ok(executed > first && executed < first + MANY && st->cache.bytes < 56u << 20,
 	   "batches wait when the cache is full and the disk hangs");
 	ok(!read_now(), "a read does not overtake them");
 	last = digest_of_twin(&want);
@@ -193,6 +193,17 @@ static void test_full_cache(void)
 	ok(checkpointed == first + last && pbft_digest_eq(&root, &want),
 	   "both checkpoints are reported, and the second has the right digest");
 	ok(has_state_of_twin(), "so has the next one");
+}
+
+static void test_early_commit(void)
+{
+	hangs = true;
+	for (u32 i = 0; i < MANY / 2; i++)
+		deliver(LARGE, false, false);
+	ok(pbft_store_busy(st) && executed == delivered,
+	   "batches go on while the thread commits 48 MiB between two checkpoints");
+	settle();
+	ok(has_state_of_twin(), "that does not change the next checkpoint");
 }
 
 /* A module of 0.3.0 does not hold its batches back. */
@@ -251,6 +262,7 @@ static void run(bool summed)
 	delivered = 0;
 	own_flushes = 0;
 	test_full_cache();
+	test_early_commit();
 	test_waiting_checkpoint();
 	test_fetch();
 	ok(!own_flushes, "the thread of the event loop has flushed nothing");
