@@ -379,14 +379,3 @@ const struct pbft_counters *pbft_counters_get(const struct pbft_core *c)
 {
 	return &c->cnt;
 }
-
-int pbft_committed_digest(const struct pbft_core *c, u64 seq,
-			  struct pbft_digest *out)
-{
-	const struct pbft_slot *s = &c->slots[seq % c->ring];
-
-	if (!seq || s->seq != seq || !s->committed)
-		return -ENOENT;
-	*out = s->cd;
-	return 0;
-}

@@ -704,11 +704,4 @@ const struct pbft_counters *pbft_counters_get(const struct pbft_core *core);
 /* Name and value of counter @i, from 0; NULL after the last. The names are a stable interface. */
 const char *pbft_counter(const struct pbft_counters *c, u32 i, u64 *value);
 
-/*
- * The digest that this replica committed at @seq, if its log still holds it. For tests and tools.
- * Return: 0, or -ENOENT.
- */
-int pbft_committed_digest(const struct pbft_core *core, u64 seq,
-			  struct pbft_digest *out);
-
 #endif /* PBFT_CORE_CORE_H */

@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include "../sim/committed.h"
 #include "internal.h"
 #include "scenario.h"
 

@@ -50,11 +50,11 @@ void pbft_daemon_await_commit(struct daemon *d)
 	const u64 until = now_ns() + pbft_handover_limit(d->backend->timeout);
 
 	pbft_app_end_tentative(d->app);
-	if (!pbft_app_is_tentative(d->app))
+	if (!pbft_app_is_unsettled(d->app))
 		return;
 	pbft_log(LOG_INFO, "the replica waits for the commit of its last batch before it stops");
-	while (pbft_app_is_tentative(d->app) && now_ns() < until && run_once(d))
+	while (pbft_app_is_unsettled(d->app) && now_ns() < until && run_once(d))
 		;
-	if (pbft_app_is_tentative(d->app))
+	if (pbft_app_is_unsettled(d->app))
 		pbft_log(LOG_WARNING, "the last batch has not committed, so the database lacks it; a restart completes it from the journals, but a snapshot of this stopped replica would not have it");
 }

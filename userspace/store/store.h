@@ -152,8 +152,9 @@ int pbft_store_root(struct pbft_store *st, struct pbft_digest *root);
  */
 int pbft_store_checkpoint_start(struct pbft_store *st);
 /*
- * Return 0 if batch @seq is durable, or -errno. Otherwise return 1, and commit in the thread unless
- * that has work. Such a commit is pending until it is collected like a checkpoint, without a result.
+ * Make batch @seq durable without waiting. Return 0 if it is durable, 1 if the caller must ask again
+ * later, or -errno. If the commit thread is free, this starts a commit. The caller collects that like
+ * a checkpoint, but gets no digest.
  */
 int pbft_store_commit_soon(struct pbft_store *st, u64 seq);
 /*

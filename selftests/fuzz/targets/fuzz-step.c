@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include "../../sim/committed.h"
 #include "../lib/step.h"
 
 #define MS 1000000ull

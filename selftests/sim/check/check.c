@@ -4,7 +4,7 @@
  * This file reads the core's structures directly, because calling pbft_status_get() for each
  * event would cost more than the event.
  */
-#include "core/entry.h"
+#include "../committed.h"
 #include "../members/members.h"
 
 static struct checker_node *checker_of(struct sim_node *node)

@@ -216,7 +216,7 @@ static void test_waiting_checkpoint(void)
 	for (u32 i = 0; i < GROUP_MAX; i++)
 		deliver(1, false, false);
 	ok(executed == first + 1, "a batch waits for the start of the checkpoint before it");
-	ok(pbft_app_is_tentative(app), "a daemon that stops would wait for it");
+	ok(pbft_app_is_unsettled(app), "a daemon that stops would wait for it");
 	settle();
 	ok(st->apply->proposed_time == delivered,
 	   "a batch keeps its time, although a full group of results is sent before it");

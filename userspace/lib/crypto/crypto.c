@@ -228,4 +228,3 @@ void pbft_pair_key_shared(const struct pbft_pair_id *id, const u8 shared[32],
 	pbft_mac_key_set(out, id->mac, key, sizeof(key));
 	explicit_bzero(key, sizeof(key));
 }
-

@@ -148,7 +148,7 @@ void pbft_app_destroy(struct pbft_app *app)
 {
 	if (!app)
 		return;
-	pbft_app_dequeue(app, false);
+	pbft_app_drop_deferred(app);
 	pbft_waiters_destroy(&app->waiters);
 	pbft_read_queue_clear(&app->reads);
 	pbft_recovery_destroy(app->recovery);
@@ -171,7 +171,7 @@ static int reset_for_bind(struct pbft_app *app)
 	if (!app->st)
 		return 0;
 	pbft_app_collect(app, true);
-	pbft_app_dequeue(app, false);
+	pbft_app_drop_deferred(app);
 	check_store(app, pbft_tentative_rollback(app->st) ?: pbft_store_commit(app->st));
 	if (failed(app))
 		return -EIO;
@@ -343,7 +343,7 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 	pbft_app_serve_reads(app, now);
 	if (pbft_app_collect(app, false) || delay_expired(app))
 		pbft_app_flush(app);
-	if (pbft_app_dequeue(app, true))
+	if (pbft_app_run_deferred(app))
 		pbft_app_flush(app);
 	if (pbft_xfer_deadline(app->xfer) <= now) {
 		pbft_app_flush(app);

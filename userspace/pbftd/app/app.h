@@ -39,7 +39,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 void pbft_app_undo(struct pbft_app *app, u64 seq);
 void pbft_app_confirm(struct pbft_app *app);
 /* Is the last executed batch tentative, or does a delivered one still wait? */
-bool pbft_app_is_tentative(const struct pbft_app *app);
+bool pbft_app_is_unsettled(const struct pbft_app *app);
 /* The daemon is about to stop, so drop the next tentative batch and all batches after it. */
 void pbft_app_end_tentative(struct pbft_app *app);
 void pbft_app_flush(struct pbft_app *app);

@@ -76,7 +76,7 @@ struct pbft_app {
 	struct app_fetch fetch;
 	bool checkpoint_waits;	/* a checkpoint of the present state waits for the previous one */
 	struct list_head deferred;	/* calls that wait for the commit thread (deferred.c) */
-	bool resumes;		/* the next call is the first of those */
+	bool resumes;		/* the next call comes from @deferred, so it is not queued again */
 	u64 rebind_at;		/* see drop_for_repair() */
 	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce announce;
@@ -160,8 +160,9 @@ static inline bool may_cache(const struct pbft_app *app)
 bool pbft_app_collect(struct pbft_app *app, bool wait);
 /* Queue a copy of @call and return true, unless it can run now. */
 bool pbft_app_defer(struct pbft_app *app, struct app_call call);
-/* Run the queued calls that can run now, or else drop all. Return false if there were none. */
-bool pbft_app_dequeue(struct pbft_app *app, bool run);
+/* Run the queued calls that can run now. Return false if the queue was empty. */
+bool pbft_app_run_deferred(struct pbft_app *app);
+void pbft_app_drop_deferred(struct pbft_app *app);
 void pbft_app_report_progress(struct pbft_app *app, u64 now);
 
 /* Answer the read-only requests that were waiting for a change, a timeout or their turn. */

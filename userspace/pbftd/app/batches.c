@@ -262,7 +262,7 @@ void pbft_app_confirm(struct pbft_app *app)
 		check_store(app, pbft_tentative_confirm(app->st));
 }
 
-bool pbft_app_is_tentative(const struct pbft_app *app)
+bool pbft_app_is_unsettled(const struct pbft_app *app)
 {
 	return app->st && (app->st->tentative.where != PBFT_TENTATIVE_NONE || !list_empty(&app->deferred));
 }

@@ -70,19 +70,27 @@ static void resume(struct pbft_app *app, const struct app_call *c)
 }
 
 /* A call stays queued while it runs, because its results may make the backend deliver more. */
-bool pbft_app_dequeue(struct pbft_app *app, bool run)
+bool pbft_app_run_deferred(struct pbft_app *app)
 {
 	const bool any = !list_empty(&app->deferred);
 
 	while (!list_empty(&app->deferred)) {
 		struct app_call *c = list_first_entry(&app->deferred, struct app_call, node);
 
-		if (run && must_wait(app, c))
+		if (must_wait(app, c))
 			break;
-		if (run)
-			resume(app, c);
+		resume(app, c);
 		list_del(&c->node);
 		free(c);
 	}
 	return any;
+}
+
+void pbft_app_drop_deferred(struct pbft_app *app)
+{
+	struct app_call *c, *next;
+
+	list_for_each_entry_safe(c, next, &app->deferred, node)
+		free(c);
+	INIT_LIST_HEAD(&app->deferred);
 }

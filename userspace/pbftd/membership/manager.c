@@ -121,10 +121,11 @@ static int apply_changes(struct pbft_manager *s)
 {
 	const struct pbft_cluster *c = s->members.now;
 	struct pbft_node_config *p = &s->config;
-	int rc = is_later(c, p) ? pbft_store_commit_soon(s->st, s->changed_by) : 0;
+	const bool later = is_later(c, p);
+	int rc = later ? pbft_store_commit_soon(s->st, s->changed_by) : 0;
 
 	s->changed = rc > 0;
-	if (rc || !is_later(c, p))
+	if (rc || !later)
 		return store_failed(s, min(rc, 0));
 	if (!p->own || c->change != p->cluster->change)
 		pbft_log(LOG_NOTICE,
