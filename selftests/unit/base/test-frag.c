@@ -137,6 +137,25 @@ static void test_id(void)
 	   "messages with different MACs have different fragment ids, even if the last is 0");
 }
 
+static void test_id_of_read_reply(void)
+{
+	struct pbft_reply *m = calloc(1, MSG);
+	u64 first;
+
+	m->hdr.type = PBFT_READ_REPLY;
+	m->client = cpu_to_le32(7);
+	m->t = cpu_to_le64(100);
+	first = pbft_frag_id(m, MSG);
+	ok(first >> 32 == PBFT_FRAG_READ && (u16)first == pbft_frag_read_tag(7, 100),
+	   "the fragment id of a READ-REPLY names its read");
+	m->hdr.seq = cpu_to_le64(1);
+	((u8 *)m)[MSG - 1] ^= 1;
+	ok(pbft_frag_id(m, MSG) == first, "a later reply with the same result has the same id");
+	m->result_digest.b[0] ^= 1;
+	ok(pbft_frag_id(m, MSG) != first, "one with another result has another id");
+	free(m);
+}
+
 static void test_hostile(void)
 {
 	struct pbft_reasm r = { 0 };
@@ -184,6 +203,7 @@ int main(void)
 	test_orders();
 	test_mixed();
 	test_id();
+	test_id_of_read_reply();
 	test_hostile();
 	return done_testing();
 }

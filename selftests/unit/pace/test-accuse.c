@@ -176,6 +176,18 @@ static void test_agreement(void)
 	peers_stop(&p);
 }
 
+static void test_overtaken_accusation(void)
+{
+	start();
+	p.core->cfg.crash_only = true;
+	pbft_voters_init(&p.core->voters, &p.core->cfg);
+	pbft_accuse(p.core, PBFT_SLOW_REQUESTS, MS);
+	peers_view_change(&p, 2, 2);
+	ok(p.core->view == 2 && p.event[PBFT_EV_SLOW] == 1,
+	   "in the crash model, a VIEW-CHANGE that overtakes its accusation seconds ours");
+	peers_stop(&p);
+}
+
 static void replace(u64 took)
 {
 	accuse(2, took);
@@ -367,6 +379,7 @@ int main(void)
 	test_allowance();
 	test_accomplice();
 	test_agreement();
+	test_overtaken_accusation();
 	test_memory();
 	test_machine();
 	test_long_batch();
