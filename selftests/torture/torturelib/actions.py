@@ -237,7 +237,7 @@ def upgrade(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> Non
 
 
 def await_version(monitor: Monitor) -> None:
-    version = re.findall(r"#define PBFT_CLUSTER_VERSION_MAX (\d+)", VERSIONS.read_text("ascii"))[0]
+    version = re.findall(r"#define PBFT_CLUSTER_VERSION_MAX (\d+)", VERSIONS.read_text("utf-8"))[0]
     monitor.wait(f"cluster version {version}", lambda: any(
         f"the cluster version is now {version}" in machine.log.read_text(errors="replace")
         for machine in monitor.cluster.machines if machine not in monitor.cluster.ended), 0.2)
