@@ -250,6 +250,20 @@ static void test_leases(void)
 
 /* ---- watches ---------------------------------------------------------------------------- */
 
+/* Poll all keys from revision 1 on. Does the reply end early, and between two revisions? */
+static bool poll_has_whole_revisions(void)
+{
+	static const u8 poll[] = {
+		MVCC_MAGIC, MVCC_OP_EVENTS | MVCC_SPARSE, MVCC_NO_WAIT, 1,
+		[31] = 1, 0, 0, 0, 'k', 1, 0, 0, 0, 'l',
+	};
+	struct mvcc_reader r = direct_execute(OTHER, poll, sizeof(poll));
+	const u8 status = mvcc_get(&r, 2) >> 8;
+	const struct mvcc_pos end = mvcc_get_pos(&r);
+
+	return !status && end.rev > 1 && !end.index && mvcc_get(&r, 1);
+}
+
 static void test_lagging_watch(void)
 {
 	struct pbft_mvcc_request puts[10];
@@ -264,6 +278,7 @@ static void test_lagging_watch(void)
 		};
 	for (u32 i = 0; i < 300; i++)
 		CALL(PBFT_MVCC_TXN, .success = puts, .n_success = ARRAY_SIZE(puts));
+	ok(poll_has_whole_revisions(), "a full reply to a poll does not end inside a transaction");
 	begin_counting();
 	direct_watch(&w, TEXT("k"), TEXT("l"), 1);
 	while (w.events < 3000 && !w.err)

@@ -154,6 +154,9 @@ static void leases(void)
 	   "other leases cannot be used, seen or taken over (GHSA-q8m4-xhhv-38mg, CVE-2026-44283)");
 	ok(!CALL(PBFT_MVCC_LEASES) && direct_response->n_leases == 1 && *direct_response->leases == 3 &&
 	   !CALL(PBFT_MVCC_RENEW, .lease = 3), "a role lists and renews its own lease");
+	direct.order_reads = true;
+	ok(!CALL(PBFT_MVCC_LEASES) && direct_response->n_leases == 1, "an ordered list has the same lease");
+	direct.order_reads = false;
 	PUT("z/own", "", .lease = 3);
 	set_rules(ONLY_A);
 	ok(!CALL(PBFT_MVCC_LEASE, PBFT_MVCC_KEYS_ONLY, .lease = 3) && direct_response->n_kvs == 1,

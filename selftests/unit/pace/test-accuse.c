@@ -237,13 +237,26 @@ static void tick_among_live_peers(void)
 	peers_drain(&p);
 }
 
-/* Take a checkpoint at once, because one that lasts would excuse the proposer. */
+static void confirm_checkpoint(const struct pbft_ck_own *own)
+{
+	const struct pbft_checkpoint m = {
+		.digest = own->d, .app = own->app, .chain = own->chain, .time = cpu_to_le64(own->time),
+	};
+	const u64 seq = own->seq;
+
+	for (u32 i = 1; i < PEERS_N; i++)
+		peers_send(&p, PBFT_CHECKPOINT, i, 0, seq, &m.digest, sizeof(m) - sizeof(m.hdr));
+}
+
+/* Make a checkpoint stable at once, because one that lasts would excuse the proposer. */
 static void execute(u64 seq)
 {
 	peers_execute(&p, seq, 1);
 	peers_drain(&p);
-	if (p.snapshot == seq)
-		pbft_checkpointed(p.core, p.now, seq, &(struct pbft_digest){ 0 });
+	if (p.snapshot != seq)
+		return;
+	pbft_checkpointed(p.core, p.now, seq, &(struct pbft_digest){ 0 });
+	confirm_checkpoint(pbft_own_find(p.core, seq));
 }
 
 static void test_long_batch(void)
@@ -310,6 +323,31 @@ static void test_lone_accuser(void)
 	commit_late(t++, p.cfg.t_base / 8);
 	commit_late(t++, p.cfg.t_base / 8);
 	ok(!pbft_accusation_of(p.core, 0) && !p.core->pending, "forty timeouts later it has forgotten that");
+	peers_stop(&p);
+	peers_window = 4;
+}
+
+/* Commit a batch that the proposer may have formed before the waiting request arrived. */
+static void commit_other(u64 seq)
+{
+	const struct peers_batch b = peers_one(seq, seq);
+
+	peers_commit(&p, 1, &b);
+	execute(seq);
+	tick_after(0);
+}
+
+static void test_in_flight(void)
+{
+	peers_window = 64;
+	start();
+	pbft_client_add(p.core, PEERS_CLIENT + 1);
+	peers_request(&p, PEERS_CLIENT + 1, 1, 8);
+	tick_after(1);
+	commit_other(2);
+	ok(!p.sent[PBFT_RELAY], "a batch that was in flight does not make a request overdue");
+	commit_other(3);
+	ok(p.sent[PBFT_RELAY] == 1, "after two pipelines without it, the request is relayed");
 	peers_stop(&p);
 	peers_window = 4;
 }
@@ -385,6 +423,7 @@ int main(void)
 	test_long_batch();
 	test_idle();
 	test_lone_accuser();
+	test_in_flight();
 	test_lag();
 	test_rotation();
 	test_many_clients();
