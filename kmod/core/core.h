@@ -107,9 +107,7 @@ const char *pbft_config_check(const struct pbft_config *cfg);
  */
 u32 pbft_batch_limit(const struct pbft_config *cfg);
 
-/* Upper bound of the memory one core may hold, in bytes. */
-u64 pbft_config_memory(const struct pbft_config *cfg);
-/* The part of it that cfg->clients_max keys can hold, with what the host keeps for them. */
+/* The bytes that cfg->clients_max keys can hold, with what the host keeps for them. */
 u64 pbft_config_client_memory(const struct pbft_config *cfg);
 
 /**

@@ -13,6 +13,7 @@
  */
 #include <errno.h>
 #include "cache.h"
+#include "lib/util/clock.h"
 #include "lib/util/worker.h"
 
 /* The buffer of changed records is freed after a commit if it is larger than this. */
@@ -23,6 +24,7 @@ struct pbft_background {
 	struct buf changes;		/* the new contents of the changed records */
 	u64 oldest;			/* oldest snapshot that the undo log must still cover */
 	u64 durable;			/* the last batch that was committed before */
+	u64 began, rests_until;		/* see pbft_store_commit_when_idle() */
 	struct pbft_worker *worker;
 	bool checkpoint;		/* or else only a commit */
 	bool running;			/* the thread's result has not been collected */
@@ -104,6 +106,7 @@ static int finish(struct pbft_store *st, struct pbft_background *b)
 	if (b->changes.cap > CHANGES_KEPT)
 		buf_free(&b->changes);
 	b->root = st->tree.root.digest;
+	b->rests_until = 2 * now_ns() - b->began;
 	return b->err || !b->checkpoint ? 0 : pbft_store_take_snapshot(st, b->head.seq);
 }
 
@@ -151,6 +154,7 @@ static int start(struct pbft_store *st, bool checkpoint)
 	b->head = st->head;
 	b->durable = st->committed;
 	b->checkpoint = checkpoint;
+	b->began = now_ns();
 	if (!can_hand_over(st)) {
 		err = checkpoint ? pbft_store_checkpoint(st, &b->root) : pbft_store_commit(st);
 		b->pending = !err;
@@ -184,6 +188,13 @@ int pbft_store_commit_soon(struct pbft_store *st, u64 seq)
 	if (!can_hand_over(st))
 		return pbft_store_commit(st);
 	return pbft_store_checkpoint_pending(st) ? 1 : start(st, false) ?: 1;
+}
+
+int pbft_store_commit_when_idle(struct pbft_store *st, u64 seq)
+{
+	const bool rests = st->background && now_ns() < st->background->rests_until;
+
+	return rests && seq > st->committed ? 1 : pbft_store_commit_soon(st, seq);
 }
 
 bool pbft_store_checkpoint_pending(const struct pbft_store *st)

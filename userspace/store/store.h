@@ -158,6 +158,11 @@ int pbft_store_checkpoint_start(struct pbft_store *st);
  */
 int pbft_store_commit_soon(struct pbft_store *st, u64 seq);
 /*
+ * The same, but begin no commit until the thread has been free for as long as its last one took. On
+ * a disk that cannot keep up, a further commit would stop the clients, and a checkpoint is near.
+ */
+int pbft_store_commit_when_idle(struct pbft_store *st, u64 seq);
+/*
  * Get the result of pbft_store_checkpoint_start(). Return 1 with its head and digest once it is
  * durable, 0 if none was started or if it is still running and @wait is false, or -errno with
  * st->err.

@@ -6,6 +6,7 @@
  */
 #include <inttypes.h>
 #include <stdlib.h>
+#include "../../sim/memory-bound.h"
 #include "step.h"
 #include "core/base/newview_decide.h"
 

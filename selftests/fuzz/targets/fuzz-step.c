@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "../../sim/committed.h"
+#include "../../sim/memory-bound.h"
 #include "../lib/step.h"
 
 #define MS 1000000ull

@@ -3,6 +3,7 @@
  * Measures how full the core's bounded tables become. Exceeding a bound is a violation, and the
  * highest use is printed at the end.
  */
+#include "../memory-bound.h"
 #include "checker.h"
 #include "internal.h"
 

@@ -195,6 +195,28 @@ static void test_full_cache(void)
 	ok(has_state_of_twin(), "so has the next one");
 }
 
+/* A change of the cluster file is made durable in this way. */
+static void test_commit_when_idle(void)
+{
+	const u64 flush = 300 * NSEC_PER_MSEC;
+	u64 freed;
+	int ret;
+
+	hang_in_checkpoint();
+	deliver(1, false, false);
+	usleep(flush / 1000);
+	freed = now_ns();
+	settle();
+	ret = pbft_store_commit_when_idle(st, delivered);
+	ok(ret == 1 && (!pbft_store_busy(st) || now_ns() - freed >= flush),
+	   "a commit that can wait leaves a slow disk to the next checkpoint");
+	for (; ret == 1; usleep(1000)) {
+		settle();
+		ret = pbft_store_commit_when_idle(st, delivered);
+	}
+	ok(!ret && st->committed == delivered, "it is made if no checkpoint comes");
+}
+
 static void test_early_commit(void)
 {
 	hangs = true;
@@ -262,6 +284,7 @@ static void run(bool summed)
 	delivered = 0;
 	own_flushes = 0;
 	test_full_cache();
+	test_commit_when_idle();
 	test_early_commit();
 	test_waiting_checkpoint();
 	test_fetch();

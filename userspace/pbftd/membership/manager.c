@@ -122,7 +122,7 @@ static int apply_changes(struct pbft_manager *s)
 	const struct pbft_cluster *c = s->members.now;
 	struct pbft_node_config *p = &s->config;
 	const bool later = is_later(c, p);
-	int rc = later ? pbft_store_commit_soon(s->st, s->changed_by) : 0;
+	int rc = later ? pbft_store_commit_when_idle(s->st, s->changed_by) : 0;
 
 	s->changed = rc > 0;
 	if (rc || !later)
