@@ -24,7 +24,8 @@ struct pbft_background {
 	struct buf changes;		/* the new contents of the changed records */
 	u64 oldest;			/* oldest snapshot that the undo log must still cover */
 	u64 durable;			/* the last batch that was committed before */
-	u64 began, rests_until;		/* see pbft_store_commit_when_idle() */
+	u64 began;			/* when the last commit began, in ns */
+	u64 rests_until;		/* pbft_store_commit_when_idle() begins none before this */
 	struct pbft_worker *worker;
 	bool checkpoint;		/* or else only a commit */
 	bool running;			/* the thread's result has not been collected */

@@ -158,8 +158,8 @@ int pbft_store_checkpoint_start(struct pbft_store *st);
  */
 int pbft_store_commit_soon(struct pbft_store *st, u64 seq);
 /*
- * The same, but begin no commit until the thread has been free for as long as its last one took. On
- * a disk that cannot keep up, a further commit would stop the clients, and a checkpoint is near.
+ * The same, but begin no commit until the thread has been free for as long as its last commit took.
+ * On a disk that cannot keep up, a further commit would stop the clients, and a checkpoint is near.
  */
 int pbft_store_commit_when_idle(struct pbft_store *st, u64 seq);
 /*

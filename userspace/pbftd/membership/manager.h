@@ -52,7 +52,7 @@ struct pbft_manager {
 	struct pbft_backend *backend;	/* NULL on a standby */
 	struct pbft_members members;	/* the committed membership */
 	bool changed;			/* @members has not been applied to @config yet */
-	u64 changed_by;			/* the batch that must be durable before that */
+	u64 changed_by;			/* @members is applied once this batch is durable */
 	struct pbft_signatures bootstrap, epoch_cert;
 	struct pbft_member_client member_client;
 	struct pbft_failure_detector detector;
