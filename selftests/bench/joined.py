@@ -28,8 +28,9 @@ class Joined(Servers):
         # The last port is for a fifth machine.
         *self.ports, port = free_ports(6, socket.SOCK_STREAM)
         self.endpoint = f"127.0.0.1:{port}"
-        # An earlier release has no setting Retain; its join passes --retain.
-        self._retain = retain if programs != BUILD / "bin" else ""
+        # Releases before 0.3.0 have no setting Retain; their join passes --retain.
+        release = self.pbftctl("--version").split()[1].split(".")
+        self._retain = retain if (int(release[0]), int(release[1])) < (0, 3) else ""
         init = [*init, f"--set=Retain={retain}"] if retain and not self._retain else init
         self.daemon: Callable[[int], Path] = lambda i: programs / "pbftd"
         self.options: Callable[[int], list[str]] = lambda i: []
