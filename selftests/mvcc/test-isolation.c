@@ -279,7 +279,6 @@ static void run(struct outcome *o, u32 world, u32 steps)
 		if (pbft_apply_read(direct.st, &(struct pbft_read){ APP, false, 1, 1, op, w.len }, &res,
 				    &since) > 0)
 			observe(o, res.data, res.len);
-		direct.waiters.wanted.kind = PBFT_WAIT_NONE;
 		r = direct_execute(APP, op, w.len);
 		observe(o, r.p, r.left);
 		revision = direct_revision();

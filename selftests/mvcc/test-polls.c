@@ -191,7 +191,6 @@ static void poll_once(struct answer *a, s64 after, u64 batch, const char *key)
 	a->len = res.len;
 	a->waits = direct.waiters.wanted.kind != PBFT_WAIT_NONE;
 	a->timeless = !since && !pbft_recent_read_tags(direct.st);
-	direct.waiters.wanted.kind = PBFT_WAIT_NONE;
 }
 
 /*

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include "execute.h"
 #include "recent.h"
+#include "waiters.h"
 
 #define ANY	PBFT_RECENT_ANY
 
@@ -161,6 +162,8 @@ int pbft_apply_read(struct pbft_store *st, const struct pbft_read *read,
 	r->of_read.len = 0;
 	r->stamp_offered = false;
 	r->op_offered = false;
+	if (st->apply->waiters)
+		st->apply->waiters->wanted.kind = PBFT_WAIT_NONE;
 	st->apply->read_result.count = 0;
 	st->apply->read_result.bytes.len = 0;
 	ret = pbft_apply_execute_read(st, read, &st->apply->read_result, from);

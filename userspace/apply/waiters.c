@@ -126,7 +126,6 @@ bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
 	struct pbft_waiter *w;
 	u64 now;
 
-	ws->wanted.kind = PBFT_WAIT_NONE;
 	if (kind == PBFT_WAIT_NONE || ws->count == WAITERS_MAX)
 		return false;
 	now = now_ns();
@@ -135,7 +134,6 @@ bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
 		return false;
 	w->until = until ?: now + timeout;
 	w->range = ws->wanted;
-	w->range.kind = kind;
 	w->keys.low = (struct pbft_bound){ w->range.low.b, w->range.low.len };
 	w->keys.high = (struct pbft_bound){ w->range.high.b, w->range.high.len };
 	wake_after_batch(ws);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "../kvstore.h"
+#include "apply/service.h"
 #include "lib/ops/kv.h"
 #include "pbftd/app/app_internal.h"
 #include "pbftd/app/checkpoint_delay.h"
@@ -156,14 +157,35 @@ static void test_undo(void)
 	ok(value_is("second", 2), "a read sees the batch that replaced the undone one");
 }
 
+/* Poll for the records of a service that has published none. Does the answer come at once? */
+static bool poll_is_answered(void)
+{
+	const struct pbft_read read = {
+		.client = 101, .session = 1, .t = 1,
+		.op = PBFT_FOLLOW_MAGIC, .op_len = sizeof(PBFT_FOLLOW_MAGIC) - 1,
+	};
+	const struct pbft_service_ops *before = st->service;
+	struct pbft_service_ops service = *pbft_service_of(st);
+
+	service.publishes = "news/";
+	st->service = &service;
+	memset(&seen.read, 0, sizeof(seen.read));
+	pbft_app_read(app, &read);
+	st->service = before;
+	return seen.read.seq;
+}
+
 static void test_suspended(void)
 {
 	batch(3, "three", true);
 	ok(answered(3, 5) && !pbft_store_commit(st) && value_is("second", 2),
 	   "a database commit excludes a tentative batch");
+	ok(poll_is_answered(), "a long poll does not wait while that batch is set aside");
 	batch(4, "four", true);
-	ok(answered(4, 6) && value_is("four", 4),
-	   "the next batch makes a tentative batch final without a second answer");
+	ok(answered(4, 6), "the next batch makes a tentative batch final without a second answer");
+	ok(value_is("four", 4), "the next read does not wait in that poll's place");
+	ok(!poll_is_answered() && app->waiters.count == 1, "a long poll waits again");
+	pbft_waiters_clear(&app->waiters);
 	ok(!pbft_store_commit(st), "the database commits again with a tentative batch pending");
 	pbft_app_snapshot(app, 4);
 	ok(seen.checkpointed == 4 && seen.count == 6 && value_is("four", 4),

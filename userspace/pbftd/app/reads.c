@@ -41,7 +41,6 @@ static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64
 	if (rc == -EIO && app->st->met_damage) {
 		app->st->met_damage = false;
 		app->st->wants_scrub = true;
-		app->waiters.wanted.kind = PBFT_WAIT_NONE;
 		return;
 	}
 	if (rc < 0) {
