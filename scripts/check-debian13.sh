@@ -5,10 +5,10 @@
 # Bootstraps Debian 13 in build/debian13 from the mirror that apt uses on this machine, and copies
 # the sources into it. There it runs deps.sh, builds everything, which must give no warning, runs
 # the kselftests TEST... on the newest kernels of trixie-backports, with and without PREEMPT_RT, and
-# runs `make demo`. A second run reuses the system and its build directory. Needs root, for
-# chroot. Prints TAP.
+# runs `make demo` and `make deb`. A second run reuses the system and its build directory. Needs
+# root, for chroot. Prints TAP.
 #
-# The steps are deps, build, kernel and demo. STEPS selects some of them, as in STEPS="build
+# The steps are deps, build, kernel, demo and deb. STEPS selects some of them, as in STEPS="build
 # kernel".
 # shellcheck disable=SC2317 # check_logged calls the functions
 
@@ -93,7 +93,7 @@ run()
 				inside "KERNELS=$kernel scripts/check-kernels.sh $tests" || return 1
 		done
 		;;
-	demo) check_logged "$logs/demo" "make demo" inside 'make demo' ;;
+	demo | deb) check_logged "$logs/$1" "make $1" inside "make $1" ;;
 	*) check_logged "$logs/usage" "$1 is a step" false ;;
 	esac
 }
@@ -102,7 +102,7 @@ run_all()
 {
 	check_logged "$logs/bootstrap" "Debian 13 is bootstrapped" bootstrap &&
 		check_logged "$logs/sources" "the sources are copied" copy_sources || return 1
-	for name in ${STEPS:-deps build kernel demo}; do
+	for name in ${STEPS:-deps build kernel demo deb}; do
 		run "$name" || return 1
 	done
 }

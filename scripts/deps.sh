@@ -49,7 +49,7 @@ kernels='linux-source gcc make patch flex bison bc libelf-dev libssl-dev xz-util
 static="$kernels sparse coccinelle libpython3-dev clang lld llvm shellcheck perl flake8 mypy
 	python3-yaml lua-check"
 install='dkms openssl lintian mmdebstrap'
-deb="$build debhelper dh-dkms dh-python dpkg-dev python3"
+deb="$build build-essential debhelper dh-dkms dh-python dpkg-dev python3"
 image='buildah binutils'
 containers="$build $image bubblewrap dnsmasq-base etcd-server etcd-client iproute2 util-linux mount
 	openssl curl python3 git skopeo docker-registry nftables"

@@ -55,7 +55,7 @@ check-install:
 
 .PHONY: check-debian13 check-arm64
 
-## check-debian13: test the build, the demo and the newest kernel on Debian 13 (needs root)
+## check-debian13: test the build, demo, packages and newest kernel on Debian 13 (needs root)
 check-debian13:
 	scripts/deps.sh debian13
 	scripts/check-debian13.sh $(TESTS)
