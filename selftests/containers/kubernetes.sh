@@ -90,7 +90,9 @@ cp cluster/cluster.conf earlier.conf
 
 seen=$(grep -c '^ready pbft-.-0$' events)
 for m in 0 1 2 3; do kill -9 "$(pid_of pbft-$m-0)"; done
-quiet kubectl delete pods -l app=pbft && within 600 has_events $((seen + 4)) 'ready pbft-.-0'
+# kubectl 1.34 can wait forever for a pod that its StatefulSet has already replaced.
+quiet kubectl delete pods -l app=pbft --wait=false &&
+	within 600 has_events $((seen + 4)) 'ready pbft-.-0'
 ok $? "all replicas return from a crash, in new pods and with their first bundles" ||
 	give_up "they do not"
 check "the writes go on" writes_go_on
