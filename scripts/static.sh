@@ -116,7 +116,8 @@ scripts_of()
 
 # These files lack type annotations or fail flake8. Remove a file from the list once it is
 # rewritten.
-old_python='scripts/(blackouts|demo)
+old_python='scripts/demo
+selftests/system/blackouts
 scripts/vm/(vm|vmlib/.*)
 selftests/bench/(insn|run|benchlib/.*).py
 selftests/(coverage|mutants)/run.py

@@ -45,23 +45,23 @@ static:
 check-kernels:
 	scripts/deps.sh build vm
 	$(MAKE) -s -j$(shell nproc) userspace
-	scripts/check-kernels.sh $(TESTS)
+	selftests/system/check-kernels.sh $(TESTS)
 
 ## check-install: test DKMS, module signing and loading on demand
 check-install:
 	scripts/deps.sh build vm install
 	$(MAKE) -s -j$(shell nproc) userspace
-	scripts/install-test.sh
+	selftests/system/install-test.sh
 
 .PHONY: check-debian13 check-arm64
 
 ## check-debian13: test the build, demo, packages and newest kernel on Debian 13 (needs root)
 check-debian13:
 	scripts/deps.sh debian13
-	scripts/check-debian13.sh $(TESTS)
+	selftests/system/check-debian13.sh $(TESTS)
 
 ## check-arm64: cross-build for arm64, then run kselftests and a mixed cluster in QEMU
 check-arm64:
 	scripts/deps.sh build vm arm64
 	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,$(installed-progs)) modules
-	scripts/check-arm64.sh $(TESTS)
+	selftests/system/check-arm64.sh $(TESTS)

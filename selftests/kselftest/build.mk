@@ -44,4 +44,4 @@ LOOPS ?= 50
 blackouts:
 	scripts/deps.sh build vm
 	$(MAKE) -s -j$(shell nproc) userspace modules
-	scripts/blackouts --loops $(LOOPS) $(if $(VMS),--vms) $(if $(SEED),--seed $(SEED))
+	selftests/system/blackouts --loops $(LOOPS) $(if $(VMS),--vms) $(if $(SEED),--seed $(SEED))

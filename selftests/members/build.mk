@@ -7,4 +7,4 @@ cut-pbftd-src = selftests/members/cut.c
 check-upgrade:
 	scripts/deps.sh build vm
 	$(MAKE) -s -j$(shell nproc) userspace modules
-	scripts/upgrade
+	selftests/system/upgrade

@@ -35,7 +35,7 @@ class Host:
 
 
 class Arm64(Host):
-    """scripts/check-arm64.sh unpacks Debian's packages into root, and builds the project."""
+    """check-arm64.sh unpacks Debian's packages into root, and builds the project."""
 
     build = os.path.join(BUILD, "arm64")
     root = os.path.join(build, "root")

@@ -13,7 +13,7 @@
 # shellcheck disable=SC2317 # check_logged calls the functions
 
 set -u
-cd "$(dirname "$0")/.." || exit 1
+cd "$(dirname "$0")/../.." || exit 1
 root=$(realpath -m "${B:-build}/debian13")
 logs=${B:-build}/check/debian13
 tests=${*:-basic old_settings refusals config_roundtrip ipv6 null_service rotate_key gso encrypt client_memory}
@@ -90,7 +90,7 @@ run()
 			check_logged "$logs/headers-$flavour" "trixie-backports has a kernel $flavour" \
 				install_backports_kernel $flavour || return 1
 			check_logged "$logs/kernel-$flavour" "Linux $kernel: $tests" \
-				inside "KERNELS=$kernel scripts/check-kernels.sh $tests" || return 1
+				inside "KERNELS=$kernel selftests/system/check-kernels.sh $tests" || return 1
 		done
 		;;
 	demo | deb) check_logged "$logs/$1" "make $1" inside "make $1" ;;

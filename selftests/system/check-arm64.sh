@@ -11,7 +11,7 @@
 # shellcheck disable=SC2317 # check_logged calls the functions
 
 set -u
-cd "$(dirname "$0")/.." || exit 1
+cd "$(dirname "$0")/../.." || exit 1
 B=${B:-build}
 root=$(realpath -m "$B/arm64/root")
 logs=$B/check/arm64

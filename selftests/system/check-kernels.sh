@@ -9,7 +9,7 @@
 # installed. Prints TAP.
 
 set -u
-cd "$(dirname "$0")/.." || exit 1
+cd "$(dirname "$0")/../.." || exit 1
 B=${B:-build}
 tests=${*:-basic old_settings refusals config_roundtrip ipv6 null_service rotate_key encrypt}
 log=$B/check/other-kernels

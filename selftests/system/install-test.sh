@@ -8,7 +8,7 @@
 # shellcheck disable=SC2317 # the functions are called through check()
 
 set -u
-cd "$(dirname "$0")/.." || exit 1
+cd "$(dirname "$0")/../.." || exit 1
 B=${B:-build}
 out=$PWD/$B/install
 ver=${KVER:-$(scripts/vm/kernel-version)} || exit 1
