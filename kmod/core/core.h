@@ -627,13 +627,12 @@ void pbft_out_release(struct pbft_out *out);
 
 /* ---- status and counters -------------------------------------------------- */
 
-/* base/counters.h says what each field counts. */
+/* There is one field for each row of base/counters.h, which says what it counts. */
 struct pbft_counters {
-	u64 requests, requests_dup, pre_prepares, prepares, commits, votes_ignored, batches;
-	u64 batches_null, ops, replies, view_changes, new_views, new_views_bad, checkpoints;
-	u64 stable, fetches, proofs, state_fetches, evidence, out_dropped, held, clock_refused;
-	u64 reads, reads_refused, reads_dropped, owed, tentative, undone, early, logged;
-	u64 reads_held, turns, flush_waits, slow_proposers, suspicions;
+#define COUNTER(field, help) field
+	u64
+#include "core/base/counters.h"
+	;
 };
 
 struct pbft_status {

@@ -6,12 +6,9 @@ static const struct {
 	const char *name;
 	size_t offset;
 } counters[] = {
-#define COUNTER(field, help) { #field, offsetof(struct pbft_counters, field) },
+#define COUNTER(field, help) { #field, offsetof(struct pbft_counters, field) }
 #include "core/base/counters.h"
 };
-
-_Static_assert(ARRAY_SIZE(counters) * sizeof(u64) == sizeof(struct pbft_counters),
-	       "a counter has no name");
 
 const char *pbft_counter(const struct pbft_counters *c, u32 i, u64 *value)
 {

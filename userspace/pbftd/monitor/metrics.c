@@ -93,8 +93,9 @@ static void print_journal(const struct page *p, const struct pbft_nl_journal *j)
 static const char *counter_help(const char *name)
 {
 	static const char *const rows[][2] = {
-#define COUNTER(field, help) { #field, help },
+#define COUNTER(field, help) { #field, help }
 #include "core/base/counters.h"
+		,
 #define USER(field, help) { #field, help },
 #define STAT(id, field, help) USER(field, help)
 #include "shared/host_counters.h"
