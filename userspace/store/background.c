@@ -184,11 +184,19 @@ int pbft_store_checkpoint_start(struct pbft_store *st)
 
 int pbft_store_commit_soon(struct pbft_store *st, u64 seq)
 {
+	int err;
+
 	if (seq <= (pbft_store_busy(st) ? st->background->durable : st->committed))
 		return 0;
 	if (!can_hand_over(st))
 		return pbft_store_commit(st);
-	return pbft_store_checkpoint_pending(st) ? 1 : start(st, false) ?: 1;
+	if (!pbft_store_checkpoint_pending(st)) {
+		err = start(st, false);
+		if (err)
+			return err;
+	}
+	/* A commit is pending, either this one or an earlier one, so the caller must ask again. */
+	return 1;
 }
 
 int pbft_store_commit_when_idle(struct pbft_store *st, u64 seq)

@@ -314,11 +314,24 @@ int pbft_wcache_export(struct pbft_store *st, struct buf *out)
 	return write_dirty(st, out);
 }
 
-int pbft_wcache_make_room(struct pbft_store *st)
+/* Estimate how many bytes have changed since the last commit began. */
+static size_t uncommitted_bytes(const struct pbft_store *st)
 {
 	const struct pbft_wcache *c = &st->cache;
 
-	if (st->txn ? c->spilled <= SPILLED_MAX : c->bytes <= c->spilled + SPILLED_MAX)
+	/* While a write transaction is open, @spilled counts what has been written to it. */
+	if (st->txn)
+		return c->spilled;
+	/*
+	 * Otherwise it counts what was last handed to the commit thread. Those records stay cached,
+	 * so only the rest of the cache is left for the next commit.
+	 */
+	return c->bytes > c->spilled ? c->bytes - c->spilled : 0;
+}
+
+int pbft_wcache_make_room(struct pbft_store *st)
+{
+	if (uncommitted_bytes(st) <= SPILLED_MAX)
 		return 0;
 	if (pbft_store_checkpoint_pending(st))
 		return 1;
