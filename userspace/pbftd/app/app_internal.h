@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The state of the application layer, shared by app.c, batches.c, deferred.c and reads.c.
+ * The state of the application layer, shared by app.c, batches.c, call_queue.c and reads.c.
  *
  * After the first error the application executes and answers nothing, so the cluster sees a crashed
  * replica. The replicated log retains the batches that the application has missed.
@@ -75,7 +75,7 @@ struct pbft_app {
 	 */
 	struct app_fetch fetch;
 	bool checkpoint_waits;	/* a checkpoint of the present state waits for the previous one */
-	struct list_head deferred;	/* calls that wait for the commit thread (deferred.c) */
+	struct list_head deferred;	/* calls that wait for the commit thread (call_queue.c) */
 	bool resumes;		/* the next call comes from @deferred, so it is not queued again */
 	u64 rebind_at;		/* see drop_for_repair() */
 	u64 progress_at;	/* time of the last transfer progress report */

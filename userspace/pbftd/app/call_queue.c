@@ -43,11 +43,15 @@ bool pbft_app_defer(struct pbft_app *app, struct app_call call)
 	}
 	*c = call;
 	c->proposed_time = app->backend->proposed_time;
-	c->reqs = reqs = (void *)(c + 1);
+	/* The allocation holds the call, then its requests, and then their operations. */
+	reqs = (void *)(c + 1);
+	c->reqs = reqs;
 	op = (u8 *)(reqs + call.count);
-	for (u32 i = 0; i < call.count; op += reqs[i++].op_len) {
+	for (u32 i = 0; i < call.count; i++) {
 		reqs[i] = call.reqs[i];
-		reqs[i].op = memcpy(op, call.reqs[i].op, call.reqs[i].op_len);
+		memcpy(op, call.reqs[i].op, call.reqs[i].op_len);
+		reqs[i].op = op;
+		op += reqs[i].op_len;
 	}
 	list_add_tail(&c->node, &app->deferred);
 	return true;
