@@ -20,6 +20,14 @@ struct election {
 	s64 observed;		/* the revision at which the leader is being read; 0: the latest */
 	bool queued;		/* our key must go if the call ends without having won */
 	struct pbft_slice key, prefix, end, value;
+	/*
+	 * The slices point into this buffer, which holds in order:
+	 *
+	 *   VALUE   @value
+	 *   NAME0   @end, the first key after all that begin with @prefix, because '0' follows '/'
+	 *   NAME/   @prefix, which is also the beginning of @key
+	 *   LEASE   the rest of @key, which is appended once the lease is known
+	 */
 	char bytes[];
 };
 
@@ -27,17 +35,26 @@ static struct election *begin(struct call *call, ProtobufCBinaryData name, Proto
 {
 	const size_t len = name.len + 1;
 	struct election *e = calloc(1, sizeof(*e) + value.len + 2 * len + SUFFIX_SIZE);
+	char *end, *prefix;
 
 	if (!e) {
 		call_fail(call, -ENOMEM);
 		return NULL;
 	}
-	e->value = (struct pbft_slice){ memcpy(e->bytes, value.data ?: (u8 *)"", value.len), value.len };
-	e->end = (struct pbft_slice){ e->bytes + value.len, len };
-	e->prefix = (struct pbft_slice){ e->bytes + value.len + len, len };
+	end = e->bytes + value.len;
+	prefix = end + len;
+	if (value.data)
+		memcpy(e->bytes, value.data, value.len);
+	if (name.data) {
+		memcpy(end, name.data, name.len);
+		memcpy(prefix, name.data, name.len);
+	}
+	end[name.len] = '/' + 1;
+	prefix[name.len] = '/';
+	e->value = (struct pbft_slice){ e->bytes, value.len };
+	e->end = (struct pbft_slice){ end, len };
+	e->prefix = (struct pbft_slice){ prefix, len };
 	e->key = e->prefix;
-	*(char *)mempcpy((void *)e->end.data, name.data ?: (u8 *)"", name.len) = '/' + 1;
-	*(char *)mempcpy((void *)e->prefix.data, e->end.data, name.len) = '/';
 	call->election = e;
 	return e;
 }
