@@ -3,6 +3,24 @@
  * The three phases (Castro and Liskov 2002, section 4.3): PRE-PREPARE, PREPARE, COMMIT, in the
  * current view. Votes count in one view only. Only their outcome survives a view change: the
  * prepared (P) and pre-prepared (Q) digests, and the committed batches.
+ *
+ * A batch passes these functions, in this order. They are in this file unless another is named.
+ *
+ *   pbft_on_request()         queues a client's request (request.c)
+ *   pbft_propose()            builds the batch and its PRE-PREPARE at the proposer (propose.c)
+ *   pbft_on_pre_prepare()     checks that message at a backup
+ *   hold(), try_held()        keep the batch there until its requests are present and authentic
+ *   pbft_accept()             enters it into the log, at the proposer and at each backup
+ *   vote()                    sends the proposer's PRE-PREPARE, or a backup's PREPARE
+ *   pbft_on_prepare()         counts a PREPARE; pbft_on_prepare_early() counts a PREPARE-EARLY
+ *   check_prepared()          sends our COMMIT once the batch is prepared
+ *   pbft_on_commit()          counts a COMMIT
+ *   check_committed()         commits the batch once a quorum of COMMITs match
+ *   pbft_advance_committed()  takes the committed batches in sequence (deliver.c)
+ *   pbft_deliver()            passes the batch to the application (deliver.c)
+ *   pbft_executed()           takes the results, and replies to the clients (../app_api.c)
+ *
+ * With tentative execution, the last two can also run before the batch commits: see tentative.c.
  */
 #include "core/internal.h"
 

@@ -3,6 +3,26 @@
  * The start of a view change (section 4.5 of the paper): deciding to leave a view, sending the
  * VIEW-CHANGE, and the acknowledgements that let the new primary prove other replicas' VIEW-CHANGEs
  * without signatures.
+ *
+ * A view change passes these functions, in this order. They are in this file unless another is
+ * named.
+ *
+ *   tick_view()             finds that the view's timer has expired (../timer.c)
+ *   pbft_request_view()     asks for the next view, for that or another reason (../state/views.c)
+ *   pbft_try_view_change()  decides to leave, also if f + 1 other replicas want a later view
+ *   pbft_leave_view()       stops voting in the old view (../state/views.c)
+ *   send_view_change()      journals and sends our VIEW-CHANGE
+ *   pbft_on_view_change()   stores another replica's VIEW-CHANGE
+ *   pbft_send_ack()         acknowledges it to the new primary
+ *   pbft_on_vc_ack()        records that acknowledgement there
+ *   try_build()             builds the NEW-VIEW at the new primary (newview.c)
+ *   enter()                 enters the view (newview.c)
+ *   pbft_accept_entries()   pre-prepares its batches, and sends the NEW-VIEW (newview_entries.c)
+ *   pbft_on_new_view()      stores the NEW-VIEW at a backup (newview.c)
+ *   try_check()             validates it against the VIEW-CHANGEs that it names (newview.c)
+ *
+ * The backup then passes enter() and pbft_accept_entries() too. From pbft_accept() on, the batches
+ * of the NEW-VIEW take the same path as any other: see normal_case.c.
  */
 #include "core/internal.h"
 
