@@ -9,8 +9,10 @@
  */
 #include <linux/ktime.h>
 #include <linux/memcontrol.h>
+#include <linux/moduleparam.h>
 #include <linux/random.h>
 #include <linux/slab.h>
+#include <linux/sysfs.h>
 #include "daemon/deliver.h"
 #include "event/events.h"
 #include "input/burst.h"
@@ -22,6 +24,30 @@
 #include "tx/backlog.h"
 
 #define NO_MEMORY "no memory for the instance"
+
+/*
+ * Unloading the module destroys the instances of all network namespaces, but netlink shows only
+ * those of the caller's. So their number is published as a read-only module parameter.
+ */
+static atomic_t instance_count;
+
+static int instance_count_get(char *buf, const struct kernel_param *kp)
+{
+	return sysfs_emit(buf, "%d\n", atomic_read(&instance_count));
+}
+
+static int instance_count_set(const char *value, const struct kernel_param *kp)
+{
+	return -EPERM;
+}
+
+static const struct kernel_param_ops instance_count_ops = {
+	.get = instance_count_get,
+	.set = instance_count_set,
+};
+
+module_param_cb(instances, &instance_count_ops, NULL, 0444);
+MODULE_PARM_DESC(instances, "the number of instances in all network namespaces (read-only)");
 
 struct pbft_instance *pbft_instance_find(struct net *net, const char *name)
 {
@@ -82,6 +108,7 @@ struct pbft_instance *pbft_instance_new(struct net *net, const char *name,
 	if (err < 0)
 		goto out_events;
 	pn->generation++;
+	atomic_inc(&instance_count);
 	return inst;
 
 out_events:
@@ -468,4 +495,5 @@ void pbft_instance_free(struct pbft_instance *inst)
 	pbft_nodes_free(rcu_dereference_protected(inst->nodes, true));
 	free_percpu(inst->stats);
 	kfree_sensitive(inst);
+	atomic_dec(&instance_count);
 }
