@@ -67,5 +67,21 @@ scripts/vm/vm start r2 --timeout 600
 (become --clean) && [ "$(grep -o 'r.: removed' "$out/err")" = 'r2: removed' ]
 ok $? "--clean finds files only on that machine" "$out/err"
 check_is "then the machines are as before" "$(state r0 r1 r2 r3)" "$before"
+
+# While a comparison runs on a module that it has loaded, someone starts a replica in a container.
+: >"$out/err"
+become --ops 1e9 --workloads get &
+pid=$!
+within 1800 grep -q 'run 1 of\|remov\|changed' "$out/err"
+on r1 'cd /tmp && pbftctl genconf --clients 100 --keys keys >conf \
+	--replica 0=127.0.0.1:7001,1=127.0.0.1:7002,2=127.0.0.1:7003,3=127.0.0.1:7004 &&
+	ip netns add other && ip netns exec other pbftctl setconf late conf --key keys/replica-0.key' ||
+	bail "the replica in another namespace does not start"
+kill -TERM $pid
+wait $pid
+pid=''
+check "an instance in another network namespace keeps the module loaded" \
+	on r1 'ip netns exec other pbftctl show late'
+check "the other machines have unloaded it" on r3 '! test -d /sys/module/pbft'
 check "no kernel has complained" scripts/vm/vm splats
 done_testing

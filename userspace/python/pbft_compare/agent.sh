@@ -134,8 +134,9 @@ remove()
 		done
 		if has_module; then
 			! pbftctl show "$name" &>/dev/null || pbftctl del "$name" || status=1
-			# Unloading would end an instance that someone has started meanwhile.
-			if [ -e "$1/loaded" ] && [ "$(pbftctl show --json | tr -d ' \n')" = '[]' ]; then
+			# Unloading would end an instance that someone has started meanwhile, in any
+			# network namespace. A module that does not count them stays loaded.
+			if [ -e "$1/loaded" ] && grep -qsx 0 /sys/module/pbft/parameters/instances; then
 				modprobe -r pbft || status=1
 			fi
 		fi
