@@ -3,7 +3,7 @@
 #
 #	make -C selftests run_tests			all, in a VM
 #	make -C selftests run_tests TESTS="basic ipv6"	some of them
-#	make -C selftests run_tests HERE=1		on this machine, as root: loads pbft
+#	make -C selftests run_tests HERE=1		on this machine, as root, with the built module
 #	make -C selftests list
 #	make -C selftests long				many more iterations: hours without KVM
 #	make -C selftests install INSTALL_PATH=DIR	a tree with the kernel's run_kselftest.sh
@@ -17,15 +17,21 @@ B ?= build
 build := $(abspath $(if $(filter /%,$(B)),,../)$(B))
 INSTALL_PATH ?= $(build)/kselftest/kselftest_install
 timeout := $(shell sed -n 's/^timeout=//p' kselftest/settings)
-runner := $(if $(HERE),./run.sh -t $(timeout),../scripts/kselftest.sh)
+ifeq ($(HERE),)
+runner := ../scripts/kselftest.sh
+else
+kernel := KVER=$(shell uname -r)
+PBFT_MODULE ?= $(build)/kmod/$(shell uname -r)/pbft.ko
+runner := PATH="$(build)/bin:$$PATH" PBFT_MODULE="$(PBFT_MODULE)" ./run.sh -t $(timeout)
+endif
 
 .PHONY: all run_tests list long install gen_tar
 
 all:
-	$(MAKE) -C .. userspace modules test-modules
+	$(MAKE) -C .. userspace modules test-modules $(kernel)
 
 run_tests: all
-	$(if $(HERE),PATH="$(CURDIR)/../build/bin:$$PATH" )$(runner) $(TESTS)
+	$(runner) $(TESTS)
 
 # The kernel's own Makefile does the work, with kselftest/ linked into its tree as the target pbft.
 install gen_tar:

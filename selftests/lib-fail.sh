@@ -65,9 +65,10 @@ need_failsites()
 		skip "failing allocations" "this kernel has no kprobes"
 		exit 0
 	fi
+	need_unloading
 	trap end_failsites EXIT
 	modprobe -q failsites || build_failsites
-	[ ! -d /sys/module/pbft ] || wait_until rmmod pbft || bail "pbft cannot be unloaded"
+	wait_until unload_module || bail "pbft cannot be unloaded"
 }
 
 # fail_next [WHO...]: fail the next allocation site that has not failed yet, in one of the contexts

@@ -36,6 +36,10 @@ NAME=r
 TEST_PIDS=
 TEST_NETNS=
 KINDS=
+# shellcheck source-path=SCRIPTDIR source=lib-log.sh
+. "$LIB_DIR/lib-log.sh"
+# shellcheck source-path=SCRIPTDIR source=lib-module.sh
+. "$LIB_DIR/lib-module.sh"
 
 # refused MESSAGE COMMAND...: succeed if the command fails with this error message
 refused()
@@ -66,6 +70,8 @@ finish()
 	status=$?
 	trap - EXIT
 	cleanup
+	restore_module
+	judge_kernel_log
 	if [ "$tap_failed" -ne 0 ]; then
 		status=1
 		show_logs
@@ -73,6 +79,9 @@ finish()
 		status=$KSFT_SKIP
 	fi
 	print_plan
+	# An interrupted test may have left a mount, such as that of the machine's control groups.
+	awk -v below="$T/" 'index($2, below) == 1 { print $2 }' /proc/mounts | sort -r |
+		xargs -r -n 1 umount -l
 	rm -rf "$T"
 	exit $status
 }
@@ -88,11 +97,11 @@ show_logs()
 	done
 }
 
-# skip_rest WHY: end the test as skipped, because this machine lacks something. Our own VMs have
+# skip_rest WHY...: end the test as skipped, because this machine lacks something. Our own VMs have
 # everything, so run.sh counts that as a failure.
 skip_rest()
 {
-	skip "${0##*/}" "$1"
+	skip "${0##*/}" "$*"
 	exit $KSFT_SKIP
 }
 
@@ -104,18 +113,6 @@ need()
 	for program; do
 		command -v "$program" >/dev/null || skip_rest "there is no program $program"
 	done
-}
-
-# Load the kernel module. Skip the test if it is not installed, and fail if it does not load.
-need_module()
-{
-	[ -d /sys/module/pbft ] && return
-	load-pbft >"$T/check" 2>&1 || modprobe pbft >>"$T/check" 2>&1
-	[ -d /sys/module/pbft ] || {
-		sed 's/^/# /' "$T/check"
-		modinfo pbft >/dev/null 2>&1 || skip_rest "there is no module pbft for $(uname -r)"
-		bail "the module pbft does not load"
-	}
 }
 
 # Print the machine's uptime in milliseconds.
@@ -674,9 +671,10 @@ same_checkpoint()
 # shellcheck source-path=SCRIPTDIR source=lib-clients.sh
 . "$LIB_DIR/lib-clients.sh"
 
-case $0 in */kselftest/*)
+case $(realpath "$0") in */kselftest/*)
 	tap_longest_pause=70
 	echo 'KTAP version 1'
 	[ "$(id -u)" -eq 0 ] || skip_rest "only root can run this test"
-	need ip nsenter pbftctl
+	need dmesg ip nsenter pbftctl
+	mark_kernel_log
 esac

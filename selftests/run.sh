@@ -6,7 +6,7 @@
 #	scripts/vm/vm run --mem 512 -- /selftests/run.sh
 # A test fails on "not ok", a missing or unfulfilled plan, a skip that ALLOW_SKIP (a basic
 # regular expression on the test's lines) does not allow, an exit status other than 0 and, after
-# a skip, 4, a kernel warning, or a timeout (-t).
+# a skip, 4, or a timeout (-t).
 # The last line of a successful run is "# PASS".
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -46,24 +46,12 @@ fi
 out=$(mktemp) || exit 1
 trap 'rm -f "$out" "$out.status"' EXIT
 
-splat='WARNING:|BUG:|Oops|KASAN|KFENCE|UBSAN|Kernel panic|general protection|nable to handle|INFO: |detected .*stall|possible .*deadlock|suspicious RCU|refcount_t:|list_(add|del) corruption|scheduling while atomic|sleeping function|unregister_netdevice: waiting|memory leak|unreferenced object|ODEBUG:|leaked reference|Call Trace'
-# KCSAN reports that match this pattern are ignored: they involve only the kernel itself or its
-# bridge module.
-not_ours='KCSAN: \([^[]\|\[bridge]\)*$'
-
 seconds()
 {
 	cut -d . -f 1 /proc/uptime
 }
 
-# Print the kernel's warnings since this test's marker in the log.
-kernel_warnings()
-{
-	dmesg | sed -n "/selftest $$ $1 begins/,\$p" | grep -E "$splat" | grep -v "$not_ours" |
-		head -n 20
-}
-
-# judge TEST STATUS: print why the test failed, or nothing if it passed
+# judge STATUS: print why the test failed, or nothing if it passed
 judge()
 {
 	good=$(grep -c '^ok ' "$out")
@@ -71,7 +59,7 @@ judge()
 	plan=$(sed -n 's/^1\.\.\([0-9][0-9]*\).*/\1/p' "$out" | tail -n 1)
 	forbidden=$(grep -i '^ok .*# skip\|^1\.\.0 *# skip' "$out" |
 		if [ -n "$ALLOW_SKIP" ]; then grep -v -e "$ALLOW_SKIP"; else cat; fi | wc -l)
-	if [ "$2" -eq 124 ] || [ "$2" -eq 137 ]; then
+	if [ "$1" -eq 124 ] || [ "$1" -eq 137 ]; then
 		echo "not done after $limit s"
 	elif [ -z "$plan" ]; then
 		echo "no plan"
@@ -81,12 +69,11 @@ judge()
 		echo "$bad not ok"
 	elif [ "$forbidden" -ne 0 ]; then
 		echo "$forbidden skipped"
-	elif [ "$2" -ne 0 ] && ! { [ "$2" -eq 4 ] && grep -q '^ok .*# SKIP' "$out"; }; then
-		echo "exit status $2"
+	elif [ "$1" -ne 0 ] && ! { [ "$1" -eq 4 ] && grep -q '^ok .*# SKIP' "$out"; }; then
+		echo "exit status $1"
 	elif [ "$plan" -eq 0 ]; then
 		echo "nothing was tested"
 	fi
-	[ -z "$(kernel_warnings "$1")" ] || echo "the kernel has warned"
 }
 
 passed=0
@@ -102,18 +89,16 @@ for name; do
 	fi
 	echo "# $name"
 	began=$(seconds)
-	echo "selftest $$ $name begins" >/dev/kmsg 2>/dev/null
 	{ timeout -k 20 "$limit" sh "$script"; echo $? >"$out.status"; } 2>&1 </dev/null |
 		tee "$out"
-	why=$(judge "$name" "$(cat "$out.status")" | tr '\n' ';')
+	why=$(judge "$(cat "$out.status")")
 	total=$((total + $(grep -c '^\(not \)\{0,1\}ok ' "$out")))
-	kernel_warnings "$name" | sed 's/^/# kernel: /'
 	if [ -z "$why" ]; then
 		passed=$((passed + 1))
 		echo "# $name: passed after $(($(seconds) - began)) s"
 	else
 		failed="$failed $name"
-		echo "# $name: FAILED after $(($(seconds) - began)) s: ${why%;}"
+		echo "# $name: FAILED after $(($(seconds) - began)) s: $why"
 	fi
 done
 

@@ -6,7 +6,7 @@
 . "$(dirname "$0")/../../lib.sh"
 
 need pbftctl pbft-kv
-need_module
+need_unloading
 teardowns=${TEARDOWNS:-60}
 modules=$((teardowns / 30 + 1))
 namespaces=$((teardowns / 5))
@@ -88,7 +88,7 @@ end_namespace()
 # An open doorbell, which every daemon has, must not keep the module loaded.
 end_module()
 {
-	{ rmmod pbft && [ ! -d /sys/module/pbft ]; } 9</proc/net/pbft
+	{ wait_until instances_at_most 4 && unload_module 4 && ! module_loaded; } 9</proc/net/pbft
 }
 
 # again COUNT COMMAND...: repeat a command that destroys and recreates replica 3, and check
@@ -134,5 +134,4 @@ done
 need_module
 check "a last cluster starts under load" load_cluster
 cleanup
-check "the module unloads after all namespaces are deleted at once" wait_until rmmod pbft
-need_module
+check "the module unloads after all namespaces are deleted at once" wait_until unload_module 4

@@ -72,7 +72,7 @@ check "a replica is set up without Encrypt" \
 check "the replica without Encrypt comes up" kernel_up 3
 check "the replica without Encrypt drops encrypted datagrams" wait_until rises 3 drop_encrypted
 check "the replica without Encrypt logs the mismatch" \
-	sh -c 'dmesg | grep -q "has Encrypt = yes, unlike this replica"'
+	kernel_logged 'has Encrypt = yes, unlike this replica'
 check_is "the replica without Encrypt has executed nothing" "$(field 3 last_exec)" 0
 
 in_ns 3 pbftctl down "$NAME"

@@ -25,7 +25,7 @@ odd_one()
 
 logged()
 {
-	dmesg | grep -q -e "instance $NAME: $1"
+	kernel_logged "instance $NAME: $1"
 }
 
 # names I PATTERN: wait until replica I's daemon log, pbftctl show and pbftctl wait all match

@@ -76,7 +76,7 @@ power_off()
 	for i in 0 1 2 3; do
 		dmsetup resume --noflush --nolockfs "${NS}d$i" || return 1
 	done
-	rmmod pbft || return 1
+	unload_module 4 || return 1
 	for i in 0 1 2 3; do
 		end "$(daemon_pid $i)" KILL
 	done
@@ -161,7 +161,7 @@ blackout()
 }
 
 diag "SEED=$SEED"
-need_module
+need_unloading
 need_disks 1000
 make_net 4
 make_conf 4 CheckpointInterval=8 Window=16 Timeout=2s

@@ -9,7 +9,7 @@ begin()
 	kernel_setconf "$1" && kernel_up "$1" --journal "$T/j$1" --journal-size 16M --genesis
 }
 
-reports() { dmesg | grep -c 'the journal was deleted or replaced while in use'; }
+reports() { kernel_log | grep -c 'the journal was deleted or replaced while in use'; }
 
 # reported COUNT: cause more journal writes, and succeed if the kernel has logged COUNT reports of a
 # deleted journal since the test began

@@ -88,6 +88,6 @@ background monitor ip netns exec "${NS}2" pbftctl monitor "$NAME"
 goes_back 2 100
 check "a netlink event reports the rollback" grep -q "^forgot $NAME: " "$T/monitor.log"
 check "the kernel's log reports the rollback" \
-	sh -c "dmesg | grep -q 'rollback detected: peers have seen votes'"
+	kernel_logged 'rollback detected: peers have seen votes'
 goes_back 3 101
 check_is "the stored value survives the rollbacks" "$(kv get before)" one

@@ -7,11 +7,10 @@
 . "$(dirname "$0")/../../lib-fail.sh"
 
 need_injection
-need mod-failnth modinfo rmmod pbftctl
-need_module
-file=$(modinfo -n pbft)
-check "the module is unloaded" wait_until rmmod pbft
-run_tap mod-failnth "$file" pbft
+need mod-failnth
+need_unloading
+check "the module is unloaded" wait_until unload_module
+run_tap mod-failnth "$(module_file)" pbft
 need_module
 make_net 4
 make_conf 4

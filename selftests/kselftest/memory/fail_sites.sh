@@ -231,7 +231,7 @@ never_failed()
 {
 	awk '{ print $2, $3 }' $FAIL/failed | sort -u >"$T/failed"
 	# shellcheck disable=SC2046 # many words
-	alloc-sites "$(modinfo -n pbft)" $(cat $FAIL/functions) >"$T/sites"
+	alloc-sites "$(module_file)" $(cat $FAIL/functions) >"$T/sites"
 	grep -v -x -F -f "$T/failed" "$T/sites" >"$T/never"
 	diag "failed, by who asked for memory:$(cut -d ' ' -f 1 $FAIL/failed | sort | uniq -c |
 		tr -s ' \n' ' ')"
@@ -239,7 +239,7 @@ never_failed()
 	diag "$(cat "$T/never")"
 }
 
-need alloc-sites check-history modinfo rmmod pbftctl pbftd pbft-kv pbft-bench faulty-client
+need alloc-sites check-history pbftctl pbftd pbft-kv pbft-bench faulty-client
 need_failsites
 need_module
 make_net 4
@@ -286,4 +286,4 @@ for pid in $monitors; do
 done
 never_failed
 cleanup
-check "the module is unloaded: nothing of it is in use" wait_until rmmod pbft
+check "the module is unloaded: nothing of it is in use" wait_until unload_module

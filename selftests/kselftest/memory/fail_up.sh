@@ -33,10 +33,9 @@ up_and_running()
 	journal_up && running 0
 }
 
-need modinfo rmmod pbftctl
 need_failsites
 check "the module loads after each of its allocations has failed once" \
-	each_fails task "rmmod pbft" modprobe pbft
+	each_fails task unload_module load_module
 
 CLIENTS=100
 make_net 1
@@ -52,4 +51,4 @@ diag "failed: $(wc -l <$FAIL/failed)"
 check "an allocation has failed in a worker's write to the journal" \
 	grep -q "^worker .* kernel_write " $FAIL/failed
 delete
-check "the module is unloaded: nothing of it is in use" wait_until rmmod pbft
+check "the module is unloaded: nothing of it is in use" wait_until unload_module

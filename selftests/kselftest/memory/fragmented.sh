@@ -13,7 +13,7 @@ some_failed()
 		[ "$times" -gt 0 ]
 }
 
-need rmmod pbftctl pbftd pbft-kv
+need pbftctl pbftd pbft-kv
 need_failsites
 need_module
 echo 4096 >$FAIL/longest
@@ -38,4 +38,4 @@ suite()
 suite 1400
 suite 9000
 check "some allocations have failed because of the fragmentation" some_failed
-check "the module is unloaded: nothing of it is in use" wait_until rmmod pbft
+check "the module is unloaded: nothing of it is in use" wait_until unload_module

@@ -6,16 +6,7 @@
 . "$(dirname "$0")/../../lib.sh"
 
 need pbft-bench check-history
-need_module
-OFFLOAD=/sys/module/pbft/parameters/offload
-was=$(cat $OFFLOAD)
-put_back()
-{
-	ended=$?
-	echo "$was" >$OFFLOAD
-	return $ended
-}
-trap 'put_back; finish' EXIT
+need_idle_module "changes the parameter offload of the module"
 
 packets()
 {
@@ -44,12 +35,12 @@ done
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s Heartbeat=60s
 start_cluster k u k k
 
-echo Y >$OFFLOAD
+echo Y >"$OFFLOAD"
 load votes 100-103 -n 400 -d 4
 check "votes share GSO packets" [ "$SAVED" -gt 30 ]
 load fragments 100-100 -n 120 -d 1 --value-size 20000
 check "the fragments of results share GSO packets" [ "$SAVED" -gt 10 ]
-echo N >$OFFLOAD
+echo N >"$OFFLOAD"
 load alone 100-103 -n 200 -d 4 --value-size 3000
 check "datagrams do not share packets with offload off" [ "$SAVED" -le 5 ]
 check_is "no GSO packet was segmented at a wrong offset" \

@@ -4,7 +4,7 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../../lib.sh"
 
-logged() { dmesg | grep "instance $NAME: replacing the slow proposer of view [0-9]*, replica $1:"; }
+logged() { kernel_log | grep "instance $NAME: replacing the slow proposer of view [0-9]*, replica $1:"; }
 diagnosed() { in_ns $witness pbftctl doctor "$NAME" | grep "Replica $1 was replaced as a slow proposer"; }
 
 make_net 4
