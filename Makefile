@@ -144,16 +144,33 @@ $(foreach p,$(progs),$(eval $(call prog-rules,$(p))))
 # Read the compiler's dependency files. Programs share most sources, so $(sort) removes duplicates.
 -include $(wildcard $(patsubst %.c,$(B)/obj/%.d,$(sort $(foreach p,$(progs),$($(p)-src)))))
 
-$(B)/obj/%.o: %.c
-	@mkdir -p $(@D)
-	$(CC) $(CFLAGS_ALL) $($*-cflags) -MMD -MP -MT $@ -c -o $@ $<
-	$(if $(WERROR),,@echo $@ >>$(B)/lenient)
+# make does not notice another compiler, other flags or other rules, so the file "recipe" records
+# those with which the build directory was begun.
+recipe := $(strip $(OPT) / $(CFLAGS) / $(LDFLAGS) / $(shell { $(CC) --version; \
+	cat Makefile userspace/*/build.mk selftests/*/build.mk; } 2>&1 | sha256sum))
+recorded := $(or $(file <$(B)/recipe),$(recipe))
+other-recipe := $(subst $(recipe),,$(recorded))
+$(B)/recipe strict: export RECIPE = $(recipe)
+$(B)/recipe:
+	@mkdir -p $(@D) && printf '%s\n' "$$RECIPE" >$@
 
-# The file "lenient" lists the objects that a later build with WERROR=1 must compile again.
+# $(call compile,FLAGS) compiles an object. The file "lenient" lists those that the tests must compile
+# again, because the compiler has warned or the recipe was another.
+define compile
+@mkdir -p $(@D)
+$(CC) $(CFLAGS_ALL) $($*-cflags) $(1) -MMD -MP -MT $@ -c -o $@ $< 2>$@.err || { cat $@.err >&2; exit 1; }
+@$(if $(other-recipe),,[ ! -s $@.err ] ||) { cat $@.err >&2; echo $@ >>$(B)/lenient; }
+endef
+
+$(B)/obj/%.o: %.c | $(B)/recipe
+	$(call compile)
+
 .PHONY: strict
-## strict: delete the objects that were compiled without WERROR=1
+## strict: delete the objects that were compiled with a warning, or with other flags
 strict:
 	@mkdir -p $(B) && touch $(B)/lenient && xargs rm -f <$(B)/lenient && rm $(B)/lenient
+	@$(if $(other-recipe),rm -rf $(addprefix $(B)/,obj pic fuzz/obj sanitize))
+	@printf '%s\n' "$$RECIPE" >$(B)/recipe
 
 ## userspace: build all programs and tests, but no module
 userspace:

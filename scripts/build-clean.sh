@@ -9,11 +9,6 @@ log=$B/check/build-output.log
 mkdir -p "$B/check"
 export WERROR=1
 make -s strict B="$B"
-# make does not notice another compiler or other flags.
-recipe=$({ sh -c "${CC:-gcc} --version"; echo "${OPT-}/${CFLAGS-}/${LDFLAGS-}"
-	cat Makefile {userspace,selftests}/*/build.mk; } | sha256sum)
-[ "$(cat "$B/recipe" 2>/dev/null)" = "$recipe" ] || rm -rf "$B"/{obj,pic,fuzz/obj,sanitize}
-echo "$recipe" >"$B/recipe"
 # Make modpost run, and repeat its warnings.
 rm -f "$B"/kmod/*/Module.symvers
 make -j"$(nproc)" "${@:-all}" B="$B" >"$log" 2>&1 || { tail -n 40 "$log"; exit 1; }

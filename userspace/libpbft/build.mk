@@ -11,10 +11,8 @@ libpbft-map := userspace/libpbft/libpbft.map
 OBJCOPY ?= objcopy
 userspace: $(addprefix $(B)/lib/libpbft.,so.0 so a)
 
-$(B)/pic/%.o: %.c
-	@mkdir -p $(@D)
-	$(CC) $(CFLAGS_ALL) $($*-cflags) -fPIC -MMD -MP -MT $@ -c -o $@ $<
-	$(if $(WERROR),,@echo $@ >>$(B)/lenient)
+$(B)/pic/%.o: %.c | $(B)/recipe
+	$(call compile,-fPIC)
 -include $(patsubst %.o,%.d,$(filter %.o,$(libpbft-objects)))
 
 $(B)/lib/libpbft.so.0: $(libpbft-objects) $(libpbft-map)
