@@ -9,7 +9,7 @@ the following. The last two must stand alone.
 
   check   the steps that a change usually breaks; this is the default
   ci      the further steps of continuous integration
-  all     every step, with --resume
+  all     every step whose tests no other step has, with --resume
   quick   what a developer runs before each commit
   list    print the steps, and run nothing
 
@@ -56,7 +56,8 @@ def select(words: list[str]) -> Selection:
     names = set(words) - {steps.CHECK, steps.CI, steps.ALL, *(step.name for step in STEPS)}
     selection = []
     for step in STEPS:
-        if {step.name, step.tier, steps.ALL} & set(words):
+        everything = steps.ALL in words and not step.replaced
+        if everything or {step.name, step.tier} & (set(words) - {steps.ALL}):
             selection.append((step, step.tests()))
         elif names and (tests := [test for test in step.tests() if test.name in names]):
             selection.append((step, tests))

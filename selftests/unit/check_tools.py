@@ -99,6 +99,67 @@ def test_each_test_has_the_scripts_of_its_command_among_its_inputs():
     assert not missing, missing
 
 
+def test_an_edit_repeats_only_the_slow_steps_whose_subject_it_is():
+    program = """if True:
+        import re, sys
+        import check
+        for path in sys.argv[1:]:
+            print(*{step.name for step, tests in check.select(["all"]) for test in tests
+                    if re.match(step.inputs, path) or re.match(test.inputs or "$", path)})
+        """
+    slow = {"soak", "soak-delay", "ksft-tree", "debug-kernel", "other-kernels", "packages"}
+    repeated = {
+        "userspace/python/pbft_compare/plot.py": set(),
+        "userspace/gateway/redis/local.c": set(),
+        "selftests/torture/inject.c": set(),
+        "Documentation/internals/protocol.rst": set(),
+        "kmod/README": set(),
+        "userspace/pbftd/app/reads.c": {"soak", "soak-delay", "ksft-tree"},
+        "kmod/rx/receive.c": slow - {"soak-delay", "packages"},
+        "kmod/core/timer.c": slow - {"packages"},
+        "selftests/kselftest/journal/journal.sh": {"ksft-tree", "debug-kernel"},
+        "scripts/packaging/systemd/pbft@.service": {"packages"},
+    }
+    assert all((SCRIPTS.parent / path).exists() for path in repeated)
+    lines = subprocess.check_output([sys.executable, "-Bc", program, *repeated], cwd=SCRIPTS.parent,
+                                    text=True, env={**os.environ, "PYTHONPATH": str(SCRIPTS)})
+    found = {path: slow & set(line.split()) for path, line in zip(repeated, lines.splitlines())}
+    assert found == repeated, found
+
+
+def test_check_all_runs_each_kselftest_in_the_installed_tree_once():
+    program = """if True:
+        import check
+        from checklib import steps
+        tests = [test for _, tests in check.select(["all"]) for test in tests]
+        in_tree = [name for test in tests if test.name.startswith("ksft-tree-")
+                   for name in test.command[3:]]
+        assert sorted(in_tree) == steps.kselftest_names()
+        assert "kselftest-journal" not in [test.name for test in tests]
+        """
+    subprocess.check_call([sys.executable, "-Bc", program], cwd=SCRIPTS.parent,
+                          env={**os.environ, "PYTHONPATH": str(SCRIPTS)})
+
+
+def test_the_tests_keep_what_make_has_built_without_a_warning():
+    shutil.copy(SCRIPTS.parent / "Makefile", ".")
+    write("scripts/packaging/install.mk", "")
+    write("kmod/shared/release.h", "")
+    write("clean.c", "int clean;\n")
+    write("warns.c", "static int unused;\n")
+    write("other.c", "int other;\n")
+
+    def make(*words):
+        subprocess.run(["make", "-s", "B=b", *words], check=True, stderr=subprocess.DEVNULL,
+                       env={"PATH": os.environ["PATH"]})
+        return sorted(path.stem for path in Path("b/obj").glob("*.o"))
+
+    make("b/obj/clean.o", "b/obj/warns.o")
+    assert make("b/obj/other.o", "OPT=-O0") == ["clean", "other", "warns"]
+    assert make("strict", "WERROR=1") == ["clean"]
+    assert make("strict", "WERROR=1", "OPT=-O0") == []
+
+
 def test_a_pass_is_not_remembered_if_an_input_changed_meanwhile():
     table(f"echo >>runs; echo edited >src/input; {PASS}")
     for _ in range(2):
