@@ -22,7 +22,10 @@ runner := ../scripts/kselftest.sh
 else
 kernel := KVER=$(shell uname -r)
 PBFT_MODULE ?= $(build)/kmod/$(shell uname -r)/pbft.ko
-runner := PATH="$(build)/bin:$$PATH" PBFT_MODULE="$(PBFT_MODULE)" ./run.sh -t $(timeout)
+# Unlike our VMs, this machine may lack anything, and a test then says why it skips.
+ALLOW_SKIP ?= SKIP
+runner := PATH="$(build)/bin:$$PATH" PBFT_MODULE="$(PBFT_MODULE)" ALLOW_SKIP='$(ALLOW_SKIP)' \
+	./run.sh -t $(timeout)
 endif
 
 .PHONY: all run_tests list long install gen_tar

@@ -38,7 +38,6 @@ need_disks()
 	mount -t tmpfs -o size="$1M" none "$DISKS" || bail "no tmpfs for disks"
 	# ip netns exec copies all mounts, so unmounts here must propagate to those copies.
 	mount --make-shared "$DISKS" || bail "mounts cannot be shared"
-	trap 'end_all; exit 130' INT TERM HUP
 	trap end_all EXIT
 }
 
@@ -46,6 +45,7 @@ need_disks()
 end_all()
 {
 	code=$?
+	trap '' INT TERM HUP PIPE
 	for ns in $TEST_NETNS; do
 		case $ns in
 		*[0-9]) ip netns exec "$ns" pbftctl del "$NAME" 2>/dev/null ;;

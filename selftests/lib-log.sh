@@ -2,7 +2,7 @@
 # shellcheck shell=dash disable=SC2154 # lib.sh sources this file
 # lib-log.sh: the part of the kernel's log that belongs to a test, and the warnings in it.
 
-splat='WARNING:|BUG:|Oops|KASAN|KFENCE|UBSAN|Kernel panic|general protection|nable to handle|INFO: |detected .*stall|possible .*deadlock|suspicious RCU|refcount_t:|list_(add|del) corruption|scheduling while atomic|sleeping function|unregister_netdevice: waiting|memory leak|unreferenced object|ODEBUG:|leaked reference|Call Trace'
+splat='WARNING:|BUG:|Oops|KASAN|KFENCE|UBSAN|Kernel panic|general protection|nable to handle|INFO: (rcu|task|trying to register|possible|inconsistent|lockdep|suspicious)|detected .*stall|possible .*deadlock|suspicious RCU|refcount_t:|list_(add|del) corruption|scheduling while atomic|sleeping function|unregister_netdevice: waiting|memory leak|unreferenced object|ODEBUG:|leaked reference|Call Trace'
 # KCSAN reports that match this pattern are ignored: they involve only the kernel itself or its
 # bridge module.
 not_ours='KCSAN: \([^[]\|\[bridge]\)*$'

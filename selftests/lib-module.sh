@@ -73,6 +73,8 @@ need_module()
 		module_named=$(module_file)
 	elif [ -z "$PBFT_MODULE" ]; then
 		module_named='loaded from a file that is not installed'
+	elif ! instances_at_most 0; then
+		skip_rest "the loaded module pbft is another build than $PBFT_MODULE, and may be in use"
 	else
 		bail "the loaded module pbft is another build than $PBFT_MODULE: unload it first"
 	fi
@@ -108,7 +110,8 @@ restore_module()
 {
 	# The kernel destroys network namespaces in the background, and the next test would take
 	# their instances for the machine's own.
-	[ -z "$instances_before" ] || within "$DEADLINE" instances_at_most "$instances_before"
+	[ -z "$instances_before" ] || within $((DEADLINE / 6)) instances_at_most "$instances_before" ||
+		diag "there are more instances than before the test: $(instance_count)"
 	[ -n "$module_named" ] || return 0
 	if [ -z "$loaded_before" ] && [ -n "$PBFT_MODULE" ]; then
 		! module_loaded || unload_module

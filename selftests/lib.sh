@@ -69,6 +69,7 @@ finish()
 {
 	status=$?
 	trap - EXIT
+	trap '' INT TERM HUP PIPE
 	cleanup
 	restore_module
 	judge_kernel_log
@@ -79,14 +80,15 @@ finish()
 		status=$KSFT_SKIP
 	fi
 	print_plan
-	# An interrupted test may have left a mount, such as that of the machine's control groups.
+	# Remove the test's control group and trace buffer, and what an interrupted test has mounted.
+	rmdir "$T/cgroup/$NS" "/sys/kernel/tracing/instances/$NS" 2>/dev/null
 	awk -v below="$T/" 'index($2, below) == 1 { print $2 }' /proc/mounts | sort -r |
 		xargs -r -n 1 umount -l
 	rm -rf "$T"
 	exit $status
 }
 trap finish EXIT
-trap 'exit 130' INT TERM HUP
+trap 'exit 130' INT TERM HUP PIPE
 
 show_logs()
 {

@@ -118,6 +118,8 @@ check "a test refuses a file that is not the loaded module" \
 check "a test refuses a missing file" fails events 'absolute path' PBFT_MODULE=pbft.ko
 echo N >/sys/module/pbft/parameters/offload
 check "with its file, a test may unload the module" passes fail_up env PBFT_MODULE=/root/pbft.ko
+PBFT_MODULE=/root/pbft.ko pbft/gso.sh 2>/dev/null | head -n 2 >/dev/null
+check_is "a test whose reader has gone leaves no namespace" "$(ip netns list | grep pb)" ''
 check_is "that module is loaded again, with its parameter" \
 	"$(cat /sys/module/pbft/srcversion) $(offload)" "$(modinfo -F srcversion /root/pbft.ko) N"
 rmmod pbft

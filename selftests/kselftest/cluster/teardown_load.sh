@@ -133,5 +133,6 @@ done
 
 need_module
 check "a last cluster starts under load" load_cluster
+wait_until instances_at_most 4 || bail "the machine has started a replica of its own"
 cleanup
-check "the module unloads after all namespaces are deleted at once" wait_until unload_module 4
+check "the module unloads after all namespaces are deleted at once" unload_module 4

@@ -17,7 +17,7 @@ GROUP=$T/cgroup
 # charged OPERATOR BYTES: compare the group's memory with an operator of test(1)
 charged()
 {
-	bytes=$(cat "$GROUP/clients/memory.current")
+	bytes=$(cat "$GROUP/$NS/memory.current")
 	echo "$bytes bytes"
 	test "$bytes" "$1" "$2"
 }
@@ -25,13 +25,13 @@ charged()
 mkdir "$GROUP"
 mount -t cgroup2 none "$GROUP" || bail "no cgroups"
 echo +memory >"$GROUP/cgroup.subtree_control"
-mkdir "$GROUP/clients"
+mkdir "$GROUP/$NS"
 { start_null 2 --genesis && start_null 3 --genesis; } || bail "up 2 and 3"
 kernel_setconf 1 --service null || bail "setconf 1"
 # shellcheck disable=SC2016 # the inner shell's
 check "a process in a cgroup brings a backup up" in_ns 1 \
-	sh -c 'echo $$ >"$1/cgroup.procs" && exec pbftctl up "$2" --genesis' sh "$GROUP/clients" "$NAME"
-before=$(cat "$GROUP/clients/memory.current")
+	sh -c 'echo $$ >"$1/cgroup.procs" && exec pbftctl up "$2" --genesis' sh "$GROUP/$NS" "$NAME"
+before=$(cat "$GROUP/$NS/memory.current")
 # With that timeout, the clients would wait for minutes for the primary to answer their HELLO.
 sed '/^Timeout/d' "$CONF" >"$T/clients.conf"
 background load ip netns exec "${NS}c" pbft-bench -c "$T/clients.conf" --keys "$KEYS" \
@@ -46,5 +46,3 @@ else
 fi
 in_ns 1 pbftctl del "$NAME"
 check "the charge ends with the instance" wait_until charged -lt "$before"
-rmdir "$GROUP/clients"
-umount "$GROUP"

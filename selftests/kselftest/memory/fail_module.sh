@@ -6,9 +6,9 @@
 . "$(dirname "$0")/../../lib.sh"
 . "$(dirname "$0")/../../lib-fail.sh"
 
-need_injection
 need mod-failnth
 need_unloading
+need_injection
 check "the module is unloaded" wait_until unload_module
 run_tap mod-failnth "$(module_file)" pbft
 need_module

@@ -12,7 +12,7 @@ run_tap in_ns 0 nl-userns
 
 charged()
 {
-	kb=$(($(cat "$GROUP/pbft/memory.current") / 1024))
+	kb=$(($(cat "$GROUP/$NS/memory.current") / 1024))
 	echo "$kb KB"
 	test $kb "$1" 1024
 }
@@ -23,13 +23,11 @@ GROUP=$T/cgroup
 mkdir "$GROUP"
 mount -t cgroup2 none "$GROUP" || bail "no cgroups"
 echo +memory >"$GROUP/cgroup.subtree_control"
-mkdir "$GROUP/pbft"
+mkdir "$GROUP/$NS"
 check "an instance is configured" kernel_setconf 0
 # shellcheck disable=SC2016 # the inner shell's
 check "a process in a cgroup brings the instance up" \
-	in_ns 0 sh -c 'echo $$ >"$1/cgroup.procs" && exec pbftctl up "$2"' sh "$GROUP/pbft" "$NAME"
+	in_ns 0 sh -c 'echo $$ >"$1/cgroup.procs" && exec pbftctl up "$2"' sh "$GROUP/$NS" "$NAME"
 check "the cgroup is charged for the instance's memory" charged -gt
 in_ns 0 pbftctl del "$NAME"
 check "the cgroup's charge ends when the instance is deleted" wait_until charged -lt
-rmdir "$GROUP/pbft"
-umount "$GROUP"

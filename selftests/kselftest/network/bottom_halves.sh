@@ -40,4 +40,3 @@ check_is "their batches are sent at once" "$(bottom_halves) $(counter 0 tx_defer
 check "long requests are answered" bench -n 2 -w 50000/0
 check_is "their batches are sent with bottom halves on" "$(bottom_halves)" on
 check "they count as deferred" field_is 0 tx_deferred -gt 0
-rmdir "$TRACE"

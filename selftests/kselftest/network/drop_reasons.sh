@@ -7,14 +7,6 @@
 
 TRACE=/sys/kernel/tracing/instances/$NS
 
-end_trace()
-{
-	code=$?
-	rmdir "$TRACE"
-	(exit $code)
-	finish
-}
-
 # le BYTES NUMBER: print a little-endian number in the escapes of printf
 le()
 {
@@ -54,7 +46,6 @@ awk '$4 == "[pbft]" && $2 ~ /^[tT]$/ { print "0x" $1 }' /proc/kallsyms | sort >"
 first=$(head -n 1 "$T/text") last=$(tail -n 1 "$T/text")
 [ "$first" != "$last" ] || skip_rest "this kernel hides its addresses"
 mkdir "$TRACE" || bail "no trace buffer"
-trap end_trace EXIT
 echo "location >= $first && location <= $last" >"$TRACE/events/skb/kfree_skb/filter" || bail "no filter"
 echo 1 >"$TRACE/events/skb/kfree_skb/enable"
 
