@@ -17,7 +17,7 @@ from rounds import in_turns, row, table
 from sustained import etcdctl, on_etcd, on_replicas, puts, rates, transactions
 
 OUT = BUILD / "bench"
-RELEASE = os.environ.get("RELEASE", "e3f5b443")
+RELEASE = os.environ.get("RELEASE", "0.2.0")
 KEYS = int(os.environ.get("KEYS", "1000000"))
 DELETED = int(os.environ.get("DELETED", "200000"))
 # An idle replica takes a checkpoint about once a minute.
@@ -38,7 +38,8 @@ def put(cluster: Joined, keys: int, count: int, *options: object) -> None:
 
 def versions() -> list[Path]:
     """Build the release, and return the programs' directories of this tree and of that."""
-    tree = OUT / f"release-{RELEASE}"
+    commit = run([HERE.parent / "released/lookup", RELEASE]).split()[1]
+    tree = OUT / f"release-{commit}"
     run([HERE.parents[1] / "scripts/first-release", tree,
          *(f"build/bin/{name}" for name in ("pbftctl", "pbftd", "pbft-bench", "pbft-etcd"))],
         env={**os.environ, "RELEASE": RELEASE})

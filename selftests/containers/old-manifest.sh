@@ -15,7 +15,7 @@ publish()
 
 public_keys() { sed -n '/^\[Replica/,/^$/s/^PublicKey = //p' cluster/cluster.conf; }
 
-build_release 64ce2b9e pbftctl pbft-etcd || skip_all "this tree has no history"
+build_release 0.3.0 pbftctl pbft-etcd || skip_all "this tree has no history"
 turn_to Certificates
 follow 'certify app'
 

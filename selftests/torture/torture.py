@@ -23,9 +23,10 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "userspace/python"))
 
 from torturelib import plan, sandbox            # noqa: E402
-from torturelib.common import BUILD, LIBRARY, PROGRAMS, RESULTS, TOP  # noqa: E402
+from torturelib.common import (BUILD, LIBRARY, PROGRAMS, RESULTS, TOP,  # noqa: E402
+                               release_programs, releases)
 
-OLD_RELEASE = "5934de6"
+OLD_RELEASE = "0.1.0b"
 UNDER_TEST = "pbftd", "pbftctl", "pbft-kv", "pbft-etcd", "pbft-redis", "pbft-service"
 REPEATED = "it passes only when repeated, and counts as failed until the code changes"
 
@@ -62,17 +63,17 @@ def parse_arguments() -> argparse.Namespace:
     return options
 
 
-def build_release(commit: str) -> Optional[Path]:
+def build_release(version: str) -> Optional[Path]:
     """Build a release, and return the directory of its programs, or None if git lacks it."""
+    commit, programs = releases()[version], release_programs(version)
     if subprocess.run(["sh", "-c", f"git -c 'safe.directory=*' cat-file -e {commit}"],
                       cwd=TOP, capture_output=True, check=False).returncode:
         return None
-    tree = BUILD / f"release-{commit}"
-    subprocess.run(["env", f"RELEASE={commit}", str(TOP / "scripts/first-release"), str(tree),
-                    "OPT=-O0",
+    subprocess.run(["env", f"RELEASE={commit}", str(TOP / "scripts/first-release"),
+                    str(programs.parents[1]), "OPT=-O0",
                     *(f"build/bin/{name}" for name in ("pbftd", "pbftctl", "pbft-service"))],
                    stdout=sys.stderr, check=True)
-    return tree / "build/bin"
+    return programs
 
 
 def memory() -> ModuleType:

@@ -88,18 +88,20 @@ start()
 	pids="$pids $pid"
 }
 
-# build_release COMMIT [PROGRAM...]: set $old to a directory with pbftd and these programs of that
-# release, or fail if the tree has no history. Tests share one build.
+# build_release RELEASE [PROGRAM...]: set $old to a directory with pbftd and these programs of that
+# release, and $old_version to its version, or fail if the tree has no history. RELEASE is a version
+# in selftests/released/releases, or "previous". Tests share one build.
 build_release()
 {
-	commit=$1
+	commit=$("$USER_TEST/selftests/released/lookup" "$1") || bail "release $1 is unknown"
+	old_version=${commit% *} commit=${commit#* }
 	shift
 	git -c safe.directory='*' -C "$USER_TEST" cat-file -e "$commit:" 2>/dev/null || return
 	old=$USER_TEST/build/release-$commit/build/bin
 	# shellcheck disable=SC2046 # one word a program
 	RELEASE=$commit "$USER_TEST/scripts/first-release" "${old%/build/bin}" OPT=-O0 \
 		$(printf 'build/bin/%s ' pbftd "$@") >make.log 2>&1 ||
-		bail "release $commit cannot be built: $(tail -n 1 make.log)"
+		bail "release $old_version cannot be built: $(tail -n 1 make.log)"
 }
 
 # start_all [OPTION...]: start four new replicas, and wait until they have answered an operation

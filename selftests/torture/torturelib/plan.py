@@ -5,6 +5,8 @@ import random
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from .common import releases
+
 SERVICES = ("kv", "redis", "program", "mvcc")
 MODELS = ("byzantine", "crash")
 # The probability that a seed enables each optional feature. Add new features of kpbft here.
@@ -65,7 +67,8 @@ CONFLICTS = (
 )
 EPISODES = 3
 # Seeds with the feature "upgrade" begin with one of these releases, if torture.py could build it.
-UPGRADED = ("a8125e34", "e3f5b443", "64ce2b9e")
+# They are those that have pbftctl init, oldest first.
+UPGRADED = tuple(version for version in reversed(releases()) if version not in ("0.1.0a", "0.1.0b"))
 # The event "upgrade" begins with an import by this release, because a cluster cannot be downgraded.
 LAST_RELEASE = UPGRADED[-1]
 

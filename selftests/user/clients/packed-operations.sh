@@ -96,7 +96,7 @@ check "with $skip only the crashing operation is refused" wait "$load"
 
 # ---- packing must wait while one replica runs the first release
 
-if ! build_release 6bf6368; then
+if ! build_release 0.1.0a; then
 	skip "packing waits for the last replica's upgrade" "this tree has no history"
 	done_testing
 fi

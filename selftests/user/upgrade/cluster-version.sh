@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # Cluster versions 3 to 5 change results. Each begins only when no voter runs the release before
-# it, a8125e34, e3f5b443 or 64ce2b9e, which afterwards refuses the databases and the state.
+# it, 0.1.0c, 0.2.0 or 0.3.0, which afterwards refuses the databases and the state.
 # shellcheck source=selftests/user/lib.sh disable=SC2119,SC2317
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libjoined.sh
@@ -33,8 +33,8 @@ check "a restore keeps the version" head_has restored.2 "version $top_version"
 restores 1 && head_has restored.1 'seq 0' && ! head_has restored.1 'version .*'
 ok $? "a restore in state format 1 drops it"
 
-if ! build_release a8125e34; then
-	skip "replicas of a8125e34 and of today" "this tree has no history"
+if ! build_release 0.1.0c; then
+	skip "replicas of 0.1.0c and of today" "this tree has no history"
 	done_testing
 fi
 check "the old release refuses a restored database" \
@@ -71,22 +71,22 @@ stop 1
 run_with "$old" 1
 check "a machine can return to the old release while a voter has it" votes 1
 oldest=$old
-build_release e3f5b443 || bail "this tree lacks release e3f5b443"
+build_release 0.2.0 || bail "this tree lacks release 0.2.0"
 for n in 1 3; do stop $n && run_with "$old" $n && votes $n; done
-for n in 0 1 2 3; do check "beside e3f5b443, machine $n gets version 3" has_version $n 3; done
+for n in 0 1 2 3; do check "beside 0.2.0, machine $n gets version 3" has_version $n 3; done
 for n in $(seq 20); do app put more "$n"; done
 votes 0 1 2 3 && ! grep -q 'digest mismatch\|version is now 4' log.?
-ok $? "version 4 waits for e3f5b443, and no digest differs"
+ok $? "version 4 waits for 0.2.0, and no digest differs"
 stop 0
 run_with "$old" 0
 check "a machine can return to that release meanwhile" votes 0
-build_release 64ce2b9e || bail "this tree lacks release 64ce2b9e"
+build_release 0.3.0 || bail "this tree lacks release 0.3.0"
 for n in 0 1 3; do stop $n && run_with "$old" $n && votes $n; done
-for n in 0 1 2 3; do check "beside 64ce2b9e, machine $n gets version 4" has_version $n 4; done
+for n in 0 1 2 3; do check "beside 0.3.0, machine $n gets version 4" has_version $n 4; done
 seq -f "large/%g	$(printf %04000d 0)" 100 | app load -
 check_is "a list of many pages works there" "$(app range large/ --prefix | wc -l)" 100
 votes 0 1 2 3 && ! grep -q 'digest mismatch\|version is now 5' log.?
-ok $? "version 5 waits for 64ce2b9e, and no digest differs"
+ok $? "version 5 waits for 0.3.0, and no digest differs"
 for n in 0 1 3; do stop $n && run_with "$bin" $n && votes $n; done
 for n in 0 1 2 3; do check "after the last upgrade, machine $n gets version $top_version" has_version $n; done
 

@@ -16,7 +16,7 @@
 #define pbft_apply_read		pbft_store_read
 #endif
 
-#ifdef RELEASE_A8125E34
+#ifdef RELEASE_0_1_0C
 #define pbft_apply_open		pbft_store_open
 #define RESULT_BYTES(res)	((res).buf)
 #else
@@ -139,7 +139,7 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	mdb_env_set_flags(st->env, MDB_NOSYNC, 1);
-#ifndef RELEASE_A8125E34
+#ifndef RELEASE_0_1_0C
 	st->apply->execute_vote = pbft_vote_execute;
 #endif
 	while (fread(&c, sizeof(c), 1, stdin) == 1) {

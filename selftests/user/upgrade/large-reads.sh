@@ -33,7 +33,7 @@ upgrade()
 	done
 }
 
-build_release 64ce2b9e pbftctl pbft-kv pbft-etcd || skip_all "this tree has no history"
+build_release 0.3.0 pbftctl pbft-kv pbft-etcd || skip_all "this tree has no history"
 PATH=$old:$PATH
 join_all
 sed -i "s|^[^ ]*pbftd|$old/pbftd|" command.?

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A cluster that release a8125e34 has set up is upgraded as upgrade.rst says. old-releases.rst lists
+# A cluster that release 0.1.0c has set up is upgraded as upgrade.rst says. old-releases.rst lists
 # what the release's clients can do afterwards.
 # shellcheck source=selftests/user/lib.sh disable=SC2119,SC2317
 . "${0%/*}/../lib.sh"
@@ -14,7 +14,7 @@ compacted() { ! app get --rev 2 first >out 2>err && grep -q compacted err; }
 long=long/$(printf %0600d 0) as=app
 
 skip_without curl
-build_release a8125e34 pbftctl pbft-kv pbft-etcd || skip_all "this tree has no history"
+build_release 0.1.0c pbftctl pbft-kv pbft-etcd || skip_all "this tree has no history"
 PATH=$old:$PATH
 join_all
 pbft-etcd -c app/cluster.conf -k app/client.key -l ./socket 2>log.gateway &

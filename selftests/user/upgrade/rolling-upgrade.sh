@@ -8,10 +8,10 @@
 # shellcheck source=selftests/user/libmembers.sh
 . "$USER_TEST/selftests/user/libmembers.sh"
 
-release=6bf6368
+release=0.1.0a
 new=$bin
 
-if ! build_release 6bf6368; then
+if ! build_release $release; then
 	skip "replicas of $release and of today" "this tree has no history"
 	done_testing
 fi

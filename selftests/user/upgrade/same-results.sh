@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Until cluster version 3 is enabled, this tree and release a8125e34 compute the same results and
-# state digests from random logs. So do this tree and e3f5b443 until version 4, and 64ce2b9e until
+# Until cluster version 3 is enabled, this tree and release 0.1.0c compute the same results and
+# state digests from random logs. So do this tree and 0.2.0 until version 4, and 0.3.0 until
 # version 5. SEED=N repeats a run.
 # shellcheck source=selftests/user/lib.sh disable=SC2317
 . "${0%/*}/../lib.sh"
@@ -24,8 +24,8 @@ build_old()
 			"$top/selftests/members/fixture.c" old.a -llmdb -linih -lcrypto -lseccomp -lpthread -lm
 }
 
-build_release a8125e34 || skip_all "this tree has no history"
-build_old -DRELEASE_A8125E34 || bail "execute-log.c cannot be built with the release"
+build_release 0.1.0c || skip_all "this tree has no history"
+build_old -DRELEASE_0_1_0C || bail "execute-log.c cannot be built with the release"
 diag "SEED=$seed"
 check "all operations, votes and changes of roles, before and after a restore" same mixed
 check "a full store, in state format 1" same full
@@ -34,11 +34,11 @@ check "the service kv" same kv
 check "plain operations on the service redis" same redis
 check "the comparison fails once version 3 is enabled" exits 1 'the releases differ' same switched
 
-{ build_release e3f5b443 && build_old; } || bail "execute-log.c cannot be built with e3f5b443"
+{ build_release 0.2.0 && build_old; } || bail "execute-log.c cannot be built with 0.2.0"
 check "version 3: all operations, before and after a restore" same mixed 3
 check "version 3: large deletions and a long lease" same deferred 3
 
-{ build_release 64ce2b9e && build_old; } || bail "execute-log.c cannot be built with 64ce2b9e"
+{ build_release 0.3.0 && build_old; } || bail "execute-log.c cannot be built with 0.3.0"
 check "version 4: all operations, before and after a restore" same mixed 4
 check "version 4: large deletions and a long lease" same deferred 4
 done_testing
