@@ -433,6 +433,7 @@ int pbft_apply_batch(struct pbft_store *st, const struct pbft_log_head *head,
 		return pbft_store_error(st, -EINVAL, "%s: batch %llu does not follow the last executed batch, %llu",
 					st->opts.dir, (unsigned long long)head->seq,
 					(unsigned long long)st->head.seq);
+	st->err[0] = 0;
 	err = load_version(st) ?: set_batch_time(st, &timed, count);
 	if (count)
 		st->apply->time = timed.time;
@@ -441,7 +442,7 @@ int pbft_apply_batch(struct pbft_store *st, const struct pbft_log_head *head,
 	if (!err)
 		st->head = *head;
 	pbft_recent_batch(st);
-	return err;
+	return pbft_store_explain(st, err);
 }
 
 int pbft_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,

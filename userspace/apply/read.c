@@ -166,10 +166,11 @@ int pbft_apply_read(struct pbft_store *st, const struct pbft_read *read,
 		st->apply->waiters->wanted.kind = PBFT_WAIT_NONE;
 	st->apply->read_result.count = 0;
 	st->apply->read_result.bytes.len = 0;
+	st->err[0] = 0;
 	ret = pbft_apply_execute_read(st, read, &st->apply->read_result, from);
 	if (ret <= 0) {
 		r->read_tags.count = 0;
-		return ret;
+		return pbft_store_explain(st, ret);
 	}
 	res->status = st->apply->read_result.r[0].status;
 	res->len = st->apply->read_result.r[0].len;

@@ -133,6 +133,7 @@ int pbft_store_join(struct pbft_store *st)
 	if (!b || !b->err)
 		return 0;
 	memcpy(st->err, b->writer.err, sizeof(st->err));
+	st->met_damage |= b->writer.met_damage;
 	return b->err;
 }
 

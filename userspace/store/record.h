@@ -253,6 +253,12 @@ int pbft_store_fail(struct pbft_store *st, const char *what, int rc);
 /* Write a message about @what to st->err, and return -EIO or -ENOMEM respectively. */
 int pbft_store_damaged(struct pbft_store *st, const char *what);
 int pbft_store_no_memory(struct pbft_store *st, const char *what);
+/*
+ * Give the result @rc of work on the state a message, if it is an error and st->err is empty. Code
+ * that can do without a record handles -ENOENT itself, so one that arrives here means damage.
+ * Return @rc, or -EIO for damage.
+ */
+int pbft_store_explain(struct pbft_store *st, int rc);
 /* Write the directory and @why to st->err, and return @rc. */
 #define pbft_store_refuse(st, rc, why) pbft_store_error(st, rc, "%s: %s", (st)->opts.dir, why)
 /* Open the write transaction unless it is open. This waits for a background checkpoint. */
@@ -320,6 +326,8 @@ int pbft_store_load_tree(struct pbft_store *st, const struct pbft_store_view *v,
 			 struct pbft_tree *tree);
 /* The record in the meta table that marks a state as partly installed (replace/partial.c). */
 #define PBFT_INSTALLING	"installing"
+/* The record in the meta table that says that an installation has left damaged pages. */
+#define PBFT_DAMAGED	"damaged"
 /* Return -ENODATA if the open transaction sees a partly installed state. */
 int pbft_store_check_complete(struct pbft_store *st);
 enum pbft_table pbft_store_table(const struct pbft_store *st, MDB_dbi dbi,

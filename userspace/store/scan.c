@@ -99,9 +99,16 @@ static struct pbft_cached *following(const struct pbft_scan *s, const MDB_val *k
 	return best;
 }
 
+/* A damaged key may be out of order. It would lead the caller back, or past intact records. */
 static void move(struct pbft_scan *s, MDB_cursor_op op)
 {
+	const MDB_val from = s->key;
+
 	s->rc = mdb_cursor_get(s->cur, &s->key, &s->val, op);
+	if (!s->rc && (op == MDB_SET_RANGE ? compare(&s->key, &from) < 0 :
+		       op == MDB_NEXT ? compare(&s->key, &from) <= 0 :
+		       op == MDB_PREV && compare(&s->key, &from) >= 0))
+		s->rc = MDB_CORRUPTED;
 }
 
 /* Move the cursor to the first record >= @key or, in a backward scan, to the last one < @key. */

@@ -23,6 +23,9 @@ int pbft_store_fail(struct pbft_store *st, const char *what, int rc)
 	if (rc == MDB_MAP_FULL)
 		return pbft_store_error(st, -ENOSPC, "%s: cannot map %zu bytes of address space for the database: is there a limit (ulimit -v)?",
 					st->opts.dir, st->opts.space);
+	/* A key of an impossible length can only have come from a damaged record. */
+	if (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND || rc == MDB_BAD_VALSIZE)
+		return pbft_store_damaged(st, mdb_strerror(rc));
 	snprintf(st->err, sizeof(st->err), "%s: cannot %s: %s", st->opts.dir, what,
 		 mdb_strerror(rc));
 	return rc == ENOMEM ? -ENOMEM : rc == ENOSPC || rc == EDQUOT || rc == EFBIG ? -ENOSPC : -EIO;
@@ -37,6 +40,16 @@ int pbft_store_damaged(struct pbft_store *st, const char *what)
 int pbft_store_no_memory(struct pbft_store *st, const char *what)
 {
 	return pbft_store_error(st, -ENOMEM, "out of memory for %s", what);
+}
+
+int pbft_store_explain(struct pbft_store *st, int rc)
+{
+	if (rc >= 0 || st->err[0])
+		return rc;
+	if (rc == -ENOENT || rc == -EBADMSG)
+		return pbft_store_damaged(st, "a record is missing or malformed");
+	return rc == -ENOMEM ? pbft_store_no_memory(st, "the state") :
+			       pbft_store_refuse(st, rc, strerror(-rc));
 }
 
 /* ---- transactions ----------------------------------------------------- */

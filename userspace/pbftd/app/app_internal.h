@@ -108,20 +108,19 @@ static inline bool failed(const struct pbft_app *app)
 static inline void fail(struct pbft_app *app, const char *why)
 {
 	if (!failed(app))
-		snprintf(app->err, sizeof(app->err), "%s",
-			 why[0] ? why : "out of memory");
+		snprintf(app->err, sizeof(app->err), "%s", why);
 }
 
 static inline void check_store(struct pbft_app *app, int rc)
 {
-	if (rc)
-		fail(app, app->st->err);
+	if (pbft_store_explain(app->st, rc))
+		fail(app, app->st->err[0] ? app->st->err : "internal error in the store");
 }
 
 static inline void check_backend(struct pbft_app *app, int rc)
 {
 	if (rc)
-		fail(app, app->backend->err);
+		fail(app, app->backend->err[0] ? app->backend->err : strerror(abs(rc)));
 }
 
 /*

@@ -40,6 +40,7 @@ static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64
 	/* The other replicas answer this read, until the scrub has repaired the damage. */
 	if (rc == -EIO && app->st->met_damage) {
 		app->st->met_damage = false;
+		app->st->err[0] = 0;
 		app->st->wants_scrub = true;
 		return;
 	}

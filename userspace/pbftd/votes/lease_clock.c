@@ -53,7 +53,7 @@ static int has_to_tick(struct pbft_proposal *p, struct lease_clock *c, u64 now)
 	if (t->sent_at || (now < t->due && !ticked))
 		return 0;
 	c->ticked = false;
-	need = st->service->needs_ticks(st);
+	need = pbft_store_explain(st, st->service->needs_ticks(st));
 	if (need < 0)
 		return need;
 	if (!t->timeout) {

@@ -186,7 +186,7 @@ static int propose(struct pbft_proposal *p, u64 now)
 		err = p->st->service->history(p->st, p->backend->epoch, p->backend->self, &h) ?:
 		      pbft_store_enabled_version(p->st, NULL, &version);
 		if (err)
-			return err;
+			return pbft_store_explain(p->st, err);
 		if (version >= PBFT_SINCE_RETENTION)
 			choose(p, &h, now);
 		r->sampled_at = now;

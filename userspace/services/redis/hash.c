@@ -283,6 +283,8 @@ static int scan_fields(struct redis *r, struct redis_scan *s, struct pbft_pairs 
 			(const u8 *)n.mv_data + REDIS_ID_KEY, n.mv_size - REDIS_ID_KEY,
 		};
 
+		if (name.len > PBFT_REDIS_KEY_MAX)
+			return redis_damaged(r);
 		ret = redis_match_charged(r, s->pattern, name, &same);
 		if (same) {
 			ret = reply_pair(r, &n, &v, true, true);

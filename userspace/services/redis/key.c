@@ -56,6 +56,11 @@ struct redis_str redis_key_name(const struct redis_key *k)
 
 /* ---- records --------------------------------------------------------------------- */
 
+int redis_damaged(struct redis *r)
+{
+	return pbft_store_damaged(r->op->st, "a record of the service redis is malformed or missing");
+}
+
 static int refused(struct redis *r, int ret)
 {
 	if (ret)
@@ -192,11 +197,13 @@ static int load_record(struct redis *r, struct redis_key *k)
 	MDB_val v;
 	int err = pbft_op_get(r->op, key, record_key(k, key), &v);
 
-	if (err || v.mv_size != sizeof(rec))
+	if (err)
 		return err == -ENOENT ? 0 : err;
+	if (v.mv_size != sizeof(rec))
+		return redis_damaged(r);
 	memcpy(&rec, v.mv_data, sizeof(rec));
-	if (rec.type > REDIS_LIST)	/* damaged record: ignore it until the store is repaired */
-		return 0;
+	if (rec.type > REDIS_LIST)
+		return redis_damaged(r);
 	k->more = true;
 	k->type = rec.type;
 	k->expire = le64_to_cpu(rec.expire);
@@ -225,6 +232,8 @@ static int load(struct redis *r, struct redis_key *k)
 int redis_peek(struct redis *r, const void *name, u32 len, struct redis_key *k)
 {
 	*k = (struct redis_key){ .len = len };
+	if (!len || len > REDIS_NAME_MAX)
+		return redis_damaged(r);
 	memcpy(k->name, name, len);
 	return load(r, k);
 }

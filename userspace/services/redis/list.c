@@ -26,7 +26,7 @@ static int get(struct redis *r, const struct redis_key *k, u64 i, struct redis_s
 	redis_item_key(key, k->id, k->first + i);
 	err = pbft_op_get(r->op, key, sizeof(key), &found);
 	*v = (struct redis_str){ found.mv_data, found.mv_size };
-	return err && err != -ENOENT ? err : redis_charge(r, found.mv_size);
+	return err == -ENOENT ? redis_damaged(r) : err ?: redis_charge(r, found.mv_size);
 }
 
 static int put(struct redis *r, const struct redis_key *k, u64 i, struct redis_str v)

@@ -227,6 +227,8 @@ int redis_save(struct redis *r, struct redis_key *k);
 int redis_unlink_elements(struct redis *r, const struct redis_key *k);
 /* If the key @k does not exist, initialize it as an empty hash or list of @type with a new id. */
 int redis_begin(struct redis *r, struct redis_key *k, enum redis_type type);
+/* Report a malformed or missing record, and return -EIO. */
+int redis_damaged(struct redis *r);
 /* Write or delete one record. Deleting a missing record is not an error. */
 int redis_put(struct redis *r, const void *key, u32 klen, const void *value, u32 vlen);
 int redis_delete(struct redis *r, const void *key, u32 klen);

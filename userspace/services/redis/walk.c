@@ -34,7 +34,7 @@ int redis_walk_next(struct redis_walk *w, MDB_val *name, MDB_val *value, bool *m
 		      pbft_pairs_next(&w->pairs, name, value);
 	}
 	*more = ret > 0;
-	return min(ret, 0);
+	return ret > 0 && name->mv_size > REDIS_NAME_MAX ? redis_damaged(w->r) : min(ret, 0);
 }
 
 void redis_walk_end(struct redis_walk *w)
@@ -70,6 +70,10 @@ static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, stru
 		if (before && (k.mv_size < REDIS_ID_KEY ||
 			       redis_id_of((u8 *)k.mv_data + 2) >= before))
 			break;
+		if (k.mv_size > sizeof(n->name[0])) {
+			ret = redis_damaged(r);
+			break;
+		}
 		memcpy(n->name[n->count], k.mv_data, k.mv_size);
 		n->len[n->count++] = k.mv_size;
 	}
