@@ -5,6 +5,7 @@
 
 #include "kvstore.h"
 #include "lib/util/clock.h"
+#include "fake-clock.h"
 #include "xfer-net.h"
 
 #define QUEUE	4096
@@ -25,7 +26,7 @@ static struct pbft_digest installed_root;
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ts)
 {
-	clock_now += clock_step;
+	clock_now = fake_now ?: clock_now + clock_step;
 	*ts = (struct timespec){ clock_now / NSEC_PER_SEC, clock_now % NSEC_PER_SEC };
 	return 0;
 }

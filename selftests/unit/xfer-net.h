@@ -45,7 +45,7 @@ extern u32 link_mbit, link_queue;
 /* @now is the simulated time. @installed_seq is the checkpoint that peer 0 has installed, or 0. */
 extern u64 now, installed_seq;
 
-/* The time that clock_gettime() returns, and its increment per call. */
+/* The time that clock_gettime() returns, and its increment per call. fake_now overrides it. */
 extern u64 clock_now, clock_step;
 
 /* Reset the network to have no faults. Peer 0 gets the store @sink, and all others @source. */

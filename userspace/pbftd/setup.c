@@ -129,32 +129,34 @@ static int check_version(struct daemon *d)
 	return pbft_daemon_error(d, rc, d->store->err);
 }
 
+static bool must_stop(void *d)
+{
+	return pbft_tasks_pause(d, 0);
+}
+
 /*
- * If damage has stopped the replica, find the pages that must be fetched. If all match their
- * digests, the peers have the same records, and the error stands.
+ * If damage has stopped the replica, or an installation has left some, find the pages that must be
+ * fetched. All may match their digests, because wrong records may stem from damage that is gone. So
+ * fetch a certified state in any case. If the error then recurs, the peers have the same records.
  */
 static int find_damage(struct daemon *d)
 {
 	struct pbft_store *st = d->store;
-	u32 found = 0;
-	int ret;
+	int found;
 
-	if (!d->damage[0])
+	if (!d->damage[0] && !st->awaits_repair)
 		return 0;
 	starts(d, "verifies its damaged database");
-	ret = pbft_store_begin(st);
-	for (u32 page = 0; ret >= 0 && page < PBFT_TREE_PAGES; page++) {
-		ret = pbft_tasks_pause(d, 0) ? -EINTR : pbft_scrub_current(st, page);
-		__set_bit(page, ret ? st->damaged : st->sound);
-		found += ret > 0;
-	}
-	st->awaits_repair = ret >= 0 && (found || !pbft_store_counts_match(st));
-	pbft_store_abort(st);
-	if (!st->awaits_repair)
-		return pbft_daemon_error(d, ret < 0 ? ret : -EIO, d->damage);
+	found = pbft_store_find_damage(st, must_stop, d);
+	if (found < 0 && found != -EIO)
+		return pbft_daemon_error(d, found, st->err);
+	if (found <= 0 && d->found_no_damage && d->damage[0])
+		return pbft_daemon_error(d, -EIO, d->damage);
+	d->found_no_damage = found <= 0;
 	d->damage[0] = 0;
-	pbft_log(LOG_WARNING, "%u of the database's pages are damaged: the replica executes nothing until it has fetched them from its peers",
-		 found);
+	st->awaits_repair = true;
+	pbft_log(LOG_WARNING, "%d of the database's pages are damaged: the replica executes nothing until it has fetched a certified state from its peers",
+		 max(found, 0));
 	return 0;
 }
 

@@ -81,7 +81,10 @@ enum pbft_patch_base pbft_patch_base(const struct pbft_store *st, u32 page,
 				     const struct pbft_tree_node *want);
 
 struct pbft_install;
-/* Write the patch of @page to the open transaction. Return 0, or -errno with st->err. */
+/*
+ * Write the patch of @page to the open transaction. Return 0, -EBADMSG if its file is damaged, or
+ * another -errno with st->err.
+ */
 int pbft_patch_install(struct pbft_install *in, u32 page);
 
 int pbft_patches_prepare(struct pbft_store *st);

@@ -228,6 +228,7 @@ struct pbft_store {
 	/* Pages that were compared with their digests before a write, and those that differed. */
 	DECLARE_BITMAP(compared, PBFT_TREE_PAGES);
 	DECLARE_BITMAP(mismatch, PBFT_TREE_PAGES);
+	u64 searched;		/* 1 + the batch at which pbft_store_find_damage() has last run */
 	bool met_damage;	/* pbft_store_damaged() has been called */
 	bool wants_scrub;	/* a read has met damage */
 	bool awaits_repair;	/* nothing may execute until a fetched state is installed */

@@ -280,10 +280,16 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 /* ---- cleanup after damage (verify/strays.c) --------------------------------- */
 
 /*
- * Remove, in the open transaction, the records that the page index does not list. Return 0, -EIO if
- * the remaining keys are out of order, or another -errno with a message in st->err.
+ * Remove, in the open transaction, the records that the page index does not list, and those that are
+ * out of order. Return 1 if there were any, 0 if not, or -errno with a message in st->err.
  */
 int pbft_store_sweep(struct pbft_store *st);
+/*
+ * Mark in st->damaged each page that would not match its digest after a sweep. The store must be
+ * idle, and is not changed. Return the number of newly marked pages, or -errno. That is -EINTR once
+ * @stop, which may be NULL, returns true.
+ */
+int pbft_store_find_damage(struct pbft_store *st, bool (*stop)(void *arg), void *arg);
 /* Does the page index have exactly as many entries as there are keys and sessions? */
 bool pbft_store_counts_match(struct pbft_store *st);
 int pbft_store_check_counts(struct pbft_store *st);	/* 0, or -EIO with st->err */

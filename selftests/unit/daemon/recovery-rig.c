@@ -2,6 +2,7 @@
 /* The mock network, replica and disk of the tests of recovery: see recovery-rig.h. */
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../bits.h"
 #include "recovery-rig.h"
 
 #define MTU	900
@@ -197,22 +198,7 @@ bool states_equal(void)
 
 void flip(const void *p)
 {
-	unsigned long from, to, inode, at = (unsigned long)p;
-	char line[512];
-	struct stat sb;
-	u8 byte;
-	FILE *f = fopen("/proc/self/maps", "r");
-	int fd;
-
-	if (!f || mdb_env_get_fd(me->env, &fd) || fstat(fd, &sb))
-		bail("no database file");
-	while (fgets(line, sizeof(line), f))
-		if (sscanf(line, "%lx-%lx %*s %*s %*s %lu", &from, &to, &inode) == 3 &&
-		    inode == sb.st_ino && at >= from && at < to)
-			break;
-	fclose(f);
-	byte = *(const u8 *)p ^ 1;
-	if (pwrite(fd, &byte, 1, at - from) != 1 || *(const volatile u8 *)p != byte)
+	if (!flip_mapped(me->env, p, 1))
 		bail("the byte is not where it seems to be");
 }
 

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "../bits.h"
 #include "../kvstore.h"
 #include "store/offline.h"
 #include "../tap.h"
@@ -20,6 +21,7 @@
 #define KEYS	16000
 #define MISSED	7000	/* so many that the installation takes several commits */
 #define SIZE	1200
+#define FLIPS	4
 #define LIMIT	(600000 * MS)
 #define FETCHED	"copy/" PBFT_FETCHED_FILE
 
@@ -193,6 +195,48 @@ static void test_torn_file(void)
 		   "a lost block costs at most the pages that follow it");
 }
 
+/* Flip bits in the records of the copy, whose installation is interrupted, and one in its file. */
+static bool flip_bits(void)
+{
+	MDB_env *env = flip_open(test_path("copy"));
+	const long at = random() % (file_size() / 2);
+	FILE *f = fopen(test_path(FETCHED), "r+");
+	bool done = env && f;
+	int byte;
+
+	for (int i = 0; done && i < FLIPS; i++)
+		done = flip_random_bit(env, &(struct flip){ .table = i ? "kv" : "leaf" });
+	mdb_env_close(env);
+	/* A damaged header of a page would lose all later ones, so choose a byte of a value. */
+	fseek(f, at, SEEK_SET);
+	for (int same = 0, last = EOF; same < 100; last = byte) {
+		byte = fgetc(f);
+		same = byte == last ? same + 1 : 0;
+	}
+	return done && !fseek(f, -1, SEEK_CUR) && fputc(byte ^ 1, f) != EOF && !fclose(f);
+}
+
+static void test_damage(int writes, u64 after)
+{
+	struct pbft_store *st;
+	bool kept;
+	int pages;
+
+	ok(interrupt(writes) == INTERRUPTED && flip_bits() && in_child(start, -1) == COMPLETED,
+	   "an installation is resumed on a damaged database");
+	st = test_store("copy", 1);
+	/* Whole pages may have overwritten all damage, whereas the damaged patch is always written. */
+	kept = st->head.seq == after && (st->awaits_repair || whole_pages);
+	pages = pbft_store_find_damage(st, NULL, NULL);
+	pbft_store_close(st);
+	ok(kept, "it keeps the new state, which awaits its repair even after another start");
+	ok(pages >= 0 && pages_to_finish() < PBFT_TREE_SPACE_PAGES / 8,
+	   "only the %d damaged pages are fetched", pages);
+	st = test_store("copy", 1);
+	ok(!st->awaits_repair, "the repaired state may execute");
+	pbft_store_close(st);
+}
+
 static void test_each_write(u64 before, u64 after)
 {
 	int writes, outcome, partly = 0;
@@ -213,6 +257,7 @@ static void test_each_write(u64 before, u64 after)
 	   intact_at(before) == after, "a start on a disk that is still full loses nothing");
 	ok(interrupt(partly) == INTERRUPTED && !truncate(test_path(FETCHED), 100) && !intact_at(before),
 	   "the state is erased only if what was fetched is lost");
+	test_damage(partly, after);
 }
 
 int main(int argc, char **argv)

@@ -96,7 +96,8 @@ static void recover(struct pbft_app *app, u64 now)
 		check_store(app, pbft_recovery_start(app->recovery, now, false));
 	app->recover = false;
 	if (!failed(app) && pbft_recovery_deadline(app->recovery) <= now)
-		check_store(app, pbft_recovery_tick(app->recovery, now));
+		check_store(app, pbft_recovery_tick(app->recovery, now) ?:
+				 pbft_recovery_check(app->recovery));
 }
 
 void pbft_app_revalidate(struct pbft_app *app)
@@ -236,7 +237,7 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 		pbft_recovery_bind(app->recovery, app->xfer, &b->schedule);
 	}
 	if (failed(app))
-		return rc ? rc : -ENOMEM;
+		return rc ? rc : -EIO;
 	pbft_app_flush(app);
 	return 0;
 }

@@ -28,6 +28,8 @@
 #define FETCH_MAX	(10000 * NSEC_PER_MSEC)	/* longest wait for a small page from the peers */
 /* A proactive recovery gives up after this long without progress. */
 #define STALL_TIMEOUT	(300000 * NSEC_PER_MSEC)
+/* So many repairs in place are tried on a page that keeps changing. */
+#define TRIES		3
 
 enum phase {
 	PHASE_IDLE,
@@ -74,6 +76,7 @@ struct pbft_recovery {
 	 * checked again against a newer snapshot.
 	 */
 	u64 after[PBFT_TREE_PAGES];
+	u8 tries[PBFT_TREE_PAGES];
 };
 
 struct pbft_recovery *pbft_recovery_create(struct pbft_store *st,
@@ -148,6 +151,7 @@ static void begin(struct pbft_recovery *r, u64 now)
 	memset(r->todo, 0, sizeof(r->todo));
 	memset(r->lost, 0, sizeof(r->lost));
 	memset(r->after, 0, sizeof(r->after));
+	memset(r->tries, 0, sizeof(r->tries));
 	r->ops->report(r->arg, &r->report);
 }
 
@@ -160,7 +164,7 @@ static void end(struct pbft_recovery *r, u32 state)
 	r->next = U64_MAX;
 	r->report.state = state;
 	if (p->damaged > p->repaired)
-		pbft_log(LOG_ERR, "%s: %u of %u damaged pages are not repaired: move the database away and start with an empty one, so that the state is fetched from the other replicas",
+		pbft_log(LOG_ERR, "%s: %u of %u damaged pages are not repaired in place",
 			 name(r), p->damaged - p->repaired, p->damaged);
 	pbft_log(state == PBFT_RECOVERY_DONE ? LOG_NOTICE : LOG_WARNING,
 		 "%s %s: %u of %u pages checked, %u damaged, %u repaired", name(r),
@@ -394,6 +398,7 @@ static int repair_with(struct pbft_recovery *r, u64 now, const struct pbft_snaps
 		mark_repaired(r, page, now);
 	else
 		r->after[page] = s->seq;
+	r->tries[page]++;
 	return 0;
 }
 
@@ -432,7 +437,10 @@ static int repair_page(struct pbft_recovery *r, u64 now, const struct pbft_snaps
 			mark_repaired(r, page, now);
 		return bad;
 	}
-	return fetch_page(r, now, s, page);
+	if (r->tries[page] < TRIES)
+		return fetch_page(r, now, s, page);
+	__clear_bit(page, r->todo);
+	return 0;
 }
 
 static int step_repair(struct pbft_recovery *r, u64 now, const struct pbft_snapshot *s)
@@ -520,4 +528,21 @@ int pbft_recovery_tick(struct pbft_recovery *r, u64 now)
 	if (!err && r->phase != PHASE_IDLE)
 		r->ops->report(r->arg, &r->report);
 	return err;
+}
+
+int pbft_recovery_check(struct pbft_recovery *r)
+{
+	struct pbft_store *st = r->st;
+	bool intact;
+	int err;
+
+	if (r->report.state != PBFT_RECOVERY_DONE)
+		return 0;
+	err = pbft_store_commit(st) ?: pbft_store_begin(st);
+	if (err)
+		return err;
+	/* A stray that is out of order cannot be deleted by its key. */
+	intact = r->report.damaged == r->report.repaired && pbft_store_counts_match(st);
+	pbft_store_abort(st);
+	return intact ? 0 : pbft_store_damaged(st, "some pages cannot be repaired in place");
 }

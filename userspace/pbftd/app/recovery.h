@@ -48,6 +48,11 @@ void pbft_recovery_repair(struct pbft_recovery *r, u64 now, const unsigned long 
 int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall);
 /* Run the next step of a running proactive recovery, if that step is due. */
 int pbft_recovery_tick(struct pbft_recovery *r, u64 now);
+/*
+ * Call after a step. If that has ended the recovery and damage remains, return -EIO as
+ * pbft_store_damaged() does, so that the daemon has the rest repaired by a state transfer.
+ */
+int pbft_recovery_check(struct pbft_recovery *r);
 /* Repair a damaged page with the copy that was fetched from a peer and verified. */
 int pbft_recovery_page(struct pbft_recovery *r, u64 now, u32 page, const void *data,
 		       u64 len);

@@ -121,6 +121,16 @@ static int finish_partial(struct pbft_store *st)
 	       pbft_store_write_head(st);
 }
 
+/* Nothing may execute on the damaged pages that an installation has left, even after a restart. */
+static int load_damage_mark(struct pbft_store *st)
+{
+	MDB_val v;
+	const int err = pbft_store_get(st, st->txn, st->meta, PBFT_DAMAGED, strlen(PBFT_DAMAGED), &v);
+
+	st->awaits_repair = !err;
+	return err == -ENOENT ? 0 : err;
+}
+
 static int write_run(struct pbft_store *st, bool clean)
 {
 	struct pbft_run_rec rec = { .clean = clean, .sync = st->opts.sync };
@@ -156,7 +166,7 @@ static int load(struct pbft_store *st)
 	err = err ?: load_paging(st);
 	if (!err && !fresh)
 		err = pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
-		      pbft_store_load_tree(st, NULL, &st->tree);
+		      pbft_store_load_tree(st, NULL, &st->tree) ?: load_damage_mark(st);
 	st->committed = st->head.seq;
 	/*
 	 * Read-only tools do not compute the state's size, because that may read the whole page
@@ -374,7 +384,7 @@ int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 	if (!st->opts.map_size)
 		st->opts.map_size = PBFT_STORE_MAP_DEFAULT;
 	st->limit = st->opts.map_size;
-	rc = open_parts(st);
+	rc = pbft_store_explain(st, open_parts(st));
 	if (rc) {
 		snprintf(err, errlen, "%s", st->err);
 		free_store(st);

@@ -90,6 +90,9 @@ static int patch_pages(struct pbft_install *in)
 			err = pbft_key_log_restart(in->st);
 		if (!err && test_bit(i, in->patched))
 			err = pbft_patch_install(in, i);
+		/* The page then differs from the target, which complete() notices. */
+		if (err == -EBADMSG)
+			err = in->resumed ? 0 : pbft_store_damaged(in->st, "the fetched changes are malformed");
 	}
 	return err;
 }
@@ -112,20 +115,29 @@ static int replace_pages(struct pbft_install *in)
 	return err ?: patch_pages(in);
 }
 
+static u32 count_damaged(const struct pbft_store *st)
+{
+	u32 count = 0;
+
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
+		count += test_bit(i, st->damaged);
+	return count;
+}
+
 /*
- * If the database is damaged, remove the records that no page's index lists, because replacing
- * pages would leave them behind.
+ * If the database is damaged, remove the records that replacing pages would leave behind. That may
+ * take a record from any page, so all pages must have been verified with that in mind.
  */
 static int clean_up(struct pbft_store *st)
 {
-	u32 i;
+	int ret;
 
 	if (st->btree_corrupt)
 		return pbft_store_empty_tables(st);
-	for (i = 0; i < PBFT_TREE_PAGES; i++)
-		if (test_bit(i, st->damaged))
-			return pbft_store_sweep(st);
-	return pbft_store_counts_match(st) ? 0 : pbft_store_sweep(st);
+	ret = count_damaged(st) || !pbft_store_counts_match(st) ? pbft_store_sweep(st) : 0;
+	if (ret > 0 && st->searched != st->head.seq + 1)
+		return pbft_store_damaged(st, "a key has changed");
+	return min(ret, 0);
 }
 
 /*
@@ -167,14 +179,38 @@ static int install_pages(struct pbft_install *in)
 	return adopt_format(in) ?: clean_up(st) ?: replace_pages(in);
 }
 
+/*
+ * A resumed installation has no old state to return to. So give the pages that differ the target's
+ * digests all the same. They are then damaged pages of the new state, and only they are fetched.
+ */
+static int keep_damaged(struct pbft_install *in)
+{
+	struct pbft_store *st = in->st;
+	int err = pbft_store_put(st, st->meta, PBFT_DAMAGED, strlen(PBFT_DAMAGED), "", 0);
+
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
+		if (!pbft_tree_node_eq(&st->tree.page[i], &in->target->page[i]))
+			pbft_sums_invalidate(st, i);
+	st->tree = *in->target;
+	for (u32 mid = 0; !err && mid < PBFT_TREE_MIDS; mid++)
+		err = pbft_store_write_tree(st, mid);
+	return err;
+}
+
 /* Check what was written against the target, and give the state the target's head. */
 static int complete(struct pbft_install *in)
 {
 	struct pbft_store *st = in->st;
-	int err = pbft_store_check_counts(st) ?: pbft_store_update_tree(st);
+	int err = pbft_store_update_tree(st);
 
-	if (!err && !pbft_digest_eq(&st->tree.root.digest, &in->target->root.digest))
-		return pbft_store_damaged(st, "the digest of the installed state does not match the fetched pages");
+	if (err)
+		return err;
+	if (pbft_store_counts_match(st) && pbft_digest_eq(&st->tree.root.digest, &in->target->root.digest))
+		err = in->resumed ? 0 : pbft_store_del(st, st->meta, PBFT_DAMAGED, strlen(PBFT_DAMAGED));
+	else if (in->resumed)
+		err = keep_damaged(in);
+	else
+		err = pbft_store_damaged(st, "the digest of the installed state does not match the fetched pages");
 	err = err ?: pbft_store_check_state(st) ?: pbft_install_complete(in);
 	st->head = in->head;
 	return err;
@@ -186,29 +222,54 @@ static void note_installed(const struct pbft_install *in)
 	struct pbft_store *st = in->st;
 
 	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
-		if (test_bit(i, in->pages))
+		if (test_bit(i, in->pages) && !in->resumed)
 			__set_bit(i, st->sound);
 	memset(st->damaged, 0, sizeof(st->damaged));
+	memset(st->mismatch, 0, sizeof(st->mismatch));
 	pbft_store_unstage(st);
+	st->searched = 0;
 	st->btree_corrupt = false;
 	st->met_damage = false;
 	st->awaits_repair = false;
 	st->installs++;
 }
 
+/*
+ * Prepare to write @page again. If its fetched copy is lost or damaged, leave a page of keys as it
+ * is. That will not do for a page of sessions, because a daemon needs the members in order to start.
+ */
+static int resume_page(struct pbft_install *in, u32 page)
+{
+	struct pbft_store *st = in->st;
+	const struct pbft_tree_node *node = &st->stage_node[page];
+	const int err = !test_bit(page, in->pages) ? 0 : !st->staged[page] ? -EBADMSG :
+			pbft_page_verify(page, node, st->staged[page], node->size);
+
+	if (err && err != -EBADMSG)
+		return pbft_store_explain(st, err);
+	if (err && pbft_tree_page_space(page) == PBFT_SPACE_SESSION)
+		return pbft_store_damaged(st, "a staged page of sessions is lost");
+	/* The stored hashes lack some of the writes so far, so they are computed from the records. */
+	if (err || test_bit(page, in->patched)) {
+		pbft_sums_invalidate(st, page);
+		__set_bit(page, st->dirty);
+	}
+	if (err)
+		__clear_bit(page, in->pages);
+	return 0;
+}
+
 int pbft_install_resume(struct pbft_store *st)
 {
 	struct pbft_tree *target = calloc(1, sizeof(*target));
-	struct pbft_install in = { .st = st, .target = target, .was_summed = true, .partial = true };
+	struct pbft_install in = {
+		.st = st, .target = target, .was_summed = true, .partial = true, .resumed = true,
+	};
 	int err = !target ? pbft_store_no_memory(st, "a state") :
 			    pbft_stage_load(st, true) ?: pbft_install_load(&in, target) ?: pbft_sums_load(st);
 
-	/* The stored hashes lack some of the writes so far, so they are computed from the records. */
-	for (u32 i = 0; !err && i < PBFT_TREE_SPACE_PAGES; i++)
-		if (test_bit(i, in.patched)) {
-			pbft_sums_invalidate(st, i);
-			__set_bit(i, st->dirty);
-		}
+	for (u32 i = 0; !err && i < PBFT_TREE_PAGES; i++)
+		err = resume_page(&in, i);
 	err = err ?: pbft_key_log_restart(st) ?: replace_pages(&in) ?: complete(&in) ?:
 	      pbft_store_write_checkpoint(st, st->head.seq);
 	if (!err)
@@ -226,11 +287,37 @@ static void abort_install(struct pbft_store *st, const struct pbft_tree *tree)
 	st->tree = *tree;
 }
 
+/*
+ * An installation has failed with -EIO, while @damaged pages were known. Find out what else must be
+ * fetched, and return -EAGAIN, or a fatal error if nothing can help.
+ */
+static int find_cause(struct pbft_store *st, u32 damaged)
+{
+	const bool searched = st->searched == st->head.seq + 1;
+	int ret;
+
+	pbft_patches_free(st);
+	if (unstage_corrupt(st))
+		return -EAGAIN;
+	if (st->btree_corrupt)
+		return -EIO;
+	ret = pbft_store_find_damage(st, NULL, NULL);
+	if (ret < 0 && ret != -EIO)
+		return ret;
+	if (ret < 0 || (searched && count_damaged(st) == damaged)) {
+		/* LMDB's B-tree may be corrupt, so fetch every page and reuse no local data. */
+		st->btree_corrupt = true;
+		memset(st->damaged, 0xff, sizeof(st->damaged));
+	}
+	return -EAGAIN;
+}
+
 int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		       const struct pbft_log_head *head)
 {
 	struct pbft_tree *before = malloc(sizeof(*before));
 	struct pbft_install in = { .st = st, .target = target, .head = *head };
+	const u32 damaged = count_damaged(st);
 	struct pbft_log_head old;
 	struct pbft_digest root;
 	int err;
@@ -260,19 +347,9 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	malloc_trim(0);
 	/*
 	 * If the installation failed after it had overwritten part of the old state (partial.c), it
-	 * cannot be retried. Return a fatal error; the next start finishes the installation.
+	 * cannot be retried. Return a fatal error; opening the store again finishes the installation.
 	 */
 	if (err && in.partial)
-		return err;
-	if (err == -EIO)
-		pbft_patches_free(st);
-	if (err == -EIO && unstage_corrupt(st))
-		err = -EAGAIN;
-	if (err == -EIO && !st->btree_corrupt) {
-		/* LMDB's B-tree may be corrupt, so fetch every page and reuse no local data. */
-		st->btree_corrupt = true;
-		memset(st->damaged, 0xff, sizeof(st->damaged));
-		err = -EAGAIN;
-	}
-	return err;
+		st->awaits_repair = false;
+	return err == -EIO && !in.partial ? find_cause(st, damaged) : err;
 }

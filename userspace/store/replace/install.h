@@ -18,6 +18,7 @@ struct pbft_install {
 	bool was_summed;
 	/* Part of the fetched state is committed, so the old state is lost. */
 	bool partial;
+	bool resumed;		/* an earlier attempt has committed that part */
 };
 
 /* Append the node->size bytes of a page, or of a patch, to the file of stage.c, at *@off. */
@@ -42,8 +43,8 @@ int pbft_install_complete(struct pbft_install *in);
 /* Read the record of an interrupted installation into @in, @target and the store's patches. */
 int pbft_install_load(struct pbft_install *in, struct pbft_tree *target);
 /*
- * At startup, finish an interrupted installation. Return 0, or -errno. If what it needs is lost
- * or damaged, that is -EIO with st->met_damage.
+ * At startup, finish an interrupted installation, and store PBFT_DAMAGED if some pages are wrong.
+ * Return 0, or -errno. If it cannot be finished for damage, that is -EIO with st->met_damage.
  */
 int pbft_install_resume(struct pbft_store *st);
 /* Erase the state instead, in the open transaction. */

@@ -9,7 +9,8 @@
  *
  * The first commit makes all that was fetched durable, and the marker lists it. Writing a page or a
  * patch twice does no harm, so a daemon that finds the marker at startup repeats the installation.
- * It erases the state only if that fails for damage, or if an earlier release has left the marker.
+ * Damaged pages are fetched afterwards. It erases the state only if the list or a fetched page of
+ * sessions is lost, or if an earlier release has left the marker.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -93,8 +94,6 @@ int pbft_install_load(struct pbft_install *in, struct pbft_tree *target)
 		const struct planned_page *p = &plan->page[i];
 
 		target->page[i] = pbft_tree_node_of(p->target);
-		if (p->replaced && !st->staged[i])
-			return pbft_store_damaged(st, "a staged page is missing");
 		if (p->replaced)
 			__set_bit(i, in->pages);
 		if (!p->patched || i >= PBFT_TREE_SPACE_PAGES)
@@ -193,5 +192,6 @@ int pbft_store_discard_partial(struct pbft_store *st)
 	rc = mdb_drop(st->txn, st->undo.dbi, 0);
 	if (rc)
 		return pbft_store_fail(st, "empty a table", rc);
-	return pbft_store_empty_tables(st) ?: pbft_store_del(st, st->meta, MARK, strlen(MARK));
+	return pbft_store_empty_tables(st) ?: pbft_store_del(st, st->meta, MARK, strlen(MARK)) ?:
+	       pbft_store_del(st, st->meta, PBFT_DAMAGED, strlen(PBFT_DAMAGED));
 }

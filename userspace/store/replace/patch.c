@@ -82,7 +82,7 @@ static int load(struct pbft_store *st, const struct pbft_patch *p, struct buf *o
 	n = p->len && st->stage_fd >= 0 ? pread(st->stage_fd, out->data, p->len, p->off) : 0;
 	if (n < 0)
 		return pbft_store_fail(st, "read the fetched changes", errno);
-	return (u64)n == p->len ? 0 : pbft_store_damaged(st, "the fetched changes are incomplete");
+	return (u64)n == p->len ? 0 : -EBADMSG;
 }
 
 static int save(struct pbft_store *st, struct pbft_patch *p, const struct buf *changes)
@@ -286,9 +286,14 @@ int pbft_patch_install(struct pbft_install *in, u32 page)
 	while (!err && c.at.key) {
 		MDB_val key = { c.at.klen, (void *)c.at.key }, val = { c.at.vlen, (void *)c.at.value };
 
+		/* The file may be damaged, and a key of another page would go unnoticed. */
+		if (pbft_tree_page_of(st->paging, PBFT_SPACE_KV, c.at.key, c.at.klen) != page) {
+			err = -EBADMSG;
+			break;
+		}
 		err = pbft_write_back(st, PBFT_TABLE_KV, &key, c.at.value ? &val : NULL) ?:
 		      pbft_install_changed(in, 1, 2 * c.at.klen + c.at.vlen) ?: advance(&c);
 	}
 	buf_free(&data);
-	return err == -EBADMSG ? pbft_store_damaged(st, "the fetched changes are malformed") : err;
+	return err;
 }

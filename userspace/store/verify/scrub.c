@@ -90,6 +90,7 @@ static int damage_of(struct pbft_store *st, int err, enum pbft_scrub_damage what
 	if (!err || err == -ENOMEM)
 		return err;
 	st->err[0] = 0;		/* the damage is reported through the result instead */
+	st->met_damage = false;
 	return what;
 }
 
@@ -181,6 +182,9 @@ static int check_next(struct pbft_scrub_pass *p)
 	struct pbft_store *st = &p->reader;
 	int bad;
 
+	/* An index entry that has moved out of all pages shows only in the counts. */
+	if (!p->page && !pbft_store_counts_match(st))
+		suspect(p, 0, false);
 	if (p->page == PBFT_TREE_PAGES)
 		return min(pbft_scrub_strays(st, NULL, &p->walk, STEP_STRAYS, suspect, p), 0);
 	bad = pbft_scrub_current(st, p->page);

@@ -67,7 +67,7 @@ typedef void pbft_stray_fn(void *arg, u32 page, bool repaired);
 /**
  * pbft_scrub_strays() - check the next @max entries of a table for any that the page index lacks
  * @s: the snapshot to read, or NULL for the open transaction
- * @bad: called with the page of each such entry (a stray); NULL deletes them from the transaction
+ * @bad: called with the page of each such entry (a stray)
  *
  * A stray in a snapshot is also removed from the current state if it is a stray there too. Return 1
  * if entries or tables remain, 0 at the end, or a fatal -errno with st->err.

@@ -9,8 +9,6 @@
 #include <errno.h>
 #include "scrub.h"
 
-#define OUT_OF_ORDER	(MDB_KEYEXIST - 1)	/* a status beside those of LMDB */
-
 static MDB_dbi table_of(const struct pbft_store *st, enum pbft_scrub_table table)
 {
 	return table == PBFT_SCRUB_KEYS ? st->kv : table == PBFT_SCRUB_SESSIONS ? st->session :
@@ -50,22 +48,6 @@ static int is_indexed(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table
 		      table == PBFT_SCRUB_KEYS ? klen : 4);
 	err = pbft_store_get(st, txn, st->leaf, lk.b, lk.len, &v);
 	return err == -ENOENT ? 0 : err ? err : 1;
-}
-
-/* Is the index entry @k in the page that its key hashes to? If not, mark its page dirty. */
-static bool leaf_in_right_page(struct pbft_store *st, const MDB_val *k)
-{
-	const u8 *b = k->mv_data;
-	const u32 page = k->mv_size < 2 ? PBFT_TREE_PAGES : b[0] << 8 | b[1];
-
-	if (page >= PBFT_TREE_PAGES)
-		return false;
-	if (k->mv_size > 2 && k->mv_size <= PBFT_LEAF_KEY_MAX &&
-	    pbft_tree_page_of(st->paging, pbft_tree_page_space(page), b + 2,
-			      k->mv_size - 2) == page)
-		return true;
-	__set_bit(page, st->dirty);
-	return false;
 }
 
 /*
@@ -150,12 +132,9 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 	if (rc)
 		return pbft_store_fail(st, "scan for stray records", rc);
 	for (rc = walk_seek(cur, w, &k); !rc && ret >= 0 && max; max--) {
-		ret = w->table == PBFT_SCRUB_INDEX ? leaf_in_right_page(st, &k) :
-		      is_indexed(st, txn, w->table, k.mv_data, k.mv_size);
-		if (!ret && !bad)
-			rc = mdb_cursor_del(cur, 0);
-		else if (!advance(w, &k))
-			rc = OUT_OF_ORDER;
+		ret = is_indexed(st, txn, w->table, k.mv_data, k.mv_size);
+		if (!advance(w, &k))
+			rc = MDB_CORRUPTED;
 		else if (!ret)
 			ret = report_stray(st, w, s, bad, arg);
 		rc = rc ?: mdb_cursor_get(cur, &k, &v, MDB_NEXT);
@@ -163,9 +142,6 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 	mdb_cursor_close(cur);
 	if (ret < 0 || !rc)
 		return ret < 0 ? ret : 1;
-	if (rc != MDB_NOTFOUND && !bad)
-		return rc == OUT_OF_ORDER ? pbft_store_damaged(st, "keys are out of order") :
-					    pbft_store_fail(st, "scan for stray records", rc);
 	/* We cannot tell which page is damaged, so report the page of the last good key. */
 	if (rc != MDB_NOTFOUND)
 		bad(arg, entry_page(st, w->table, w->key, w->klen), false);
@@ -173,14 +149,94 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 	return ++w->table < PBFT_SCRUB_TABLES;
 }
 
+/* ---- sweeping the current state ------------------------------------------------------ */
+
+/* Return 1 if the record @k belongs in @table, 0 if it is a stray, or -errno. */
+static int belongs(struct pbft_store *st, enum pbft_scrub_table table, const MDB_val *k)
+{
+	const u8 *b = k->mv_data;
+	u32 page;
+
+	if (table != PBFT_SCRUB_INDEX)
+		return is_indexed(st, st->txn, table, b, k->mv_size);
+	page = k->mv_size <= 2 || k->mv_size > PBFT_LEAF_KEY_MAX ? PBFT_TREE_PAGES : b[0] << 8 | b[1];
+	return page < PBFT_TREE_PAGES &&
+	       pbft_tree_page_of(st->paging, pbft_tree_page_space(page), b + 2, k->mv_size - 2) == page;
+}
+
+/* Does a search for the key @k lead to the record with the value @v? */
+static bool is_found(struct pbft_store *st, MDB_dbi dbi, MDB_val k, const MDB_val *v)
+{
+	MDB_val found;
+
+	return !mdb_get(st->txn, dbi, &k, &found) && found.mv_data == v->mv_data;
+}
+
+/*
+ * Delete the strays of @table or, with @hidden, the records that a search misses. Return how many
+ * there were, or -errno.
+ */
+static int sweep_once(struct pbft_store *st, enum pbft_scrub_table table, bool hidden)
+{
+	const MDB_dbi dbi = table_of(st, table);
+	int deleted = 0, ret = 0, rc;
+	MDB_cursor *cur;
+	MDB_stat stat;
+	MDB_val k, v;
+
+	rc = mdb_stat(st->txn, dbi, &stat) ?: mdb_cursor_open(st->txn, dbi, &cur);
+	if (rc)
+		return pbft_store_fail(st, "scan for stray records", rc);
+	while (ret >= 0 && !rc && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
+		ret = hidden ? is_found(st, dbi, k, &v) : belongs(st, table, &k);
+		deleted += !ret;
+		/* The count ends the scan of a B-tree that has a cycle. */
+		rc = !stat.ms_entries-- ? MDB_CORRUPTED : ret ? 0 : mdb_cursor_del(cur, 0);
+	}
+	mdb_cursor_close(cur);
+	return ret < 0 ? ret : rc == MDB_NOTFOUND ? deleted :
+						    pbft_store_fail(st, "scan for stray records", rc);
+}
+
+/*
+ * A table is in order if a search finds each of its records. Removing the strays usually achieves
+ * that. It does not if a damaged key equals another valid one, or has been copied to an inner node.
+ */
+static int sweep_table(struct pbft_store *st, enum pbft_scrub_table table, bool *changed)
+{
+	int ret = sweep_once(st, table, false);
+
+	for (bool more = ret >= 0; more; more = ret > 0) {
+		*changed |= ret > 0;
+		ret = sweep_once(st, table, true);
+	}
+	return ret;
+}
+
 int pbft_store_sweep(struct pbft_store *st)
 {
-	struct pbft_scrub_walk index = { .table = PBFT_SCRUB_INDEX }, records = { 0 };
-	int ret = pbft_scrub_strays(st, NULL, &index, U64_MAX, NULL, NULL);
+	bool changed = false;
+	int err = sweep_table(st, PBFT_SCRUB_INDEX, &changed);
 
-	while (ret >= 0 && records.table < PBFT_SCRUB_TABLES)
-		ret = pbft_scrub_strays(st, NULL, &records, U64_MAX, NULL, NULL);
-	return ret;
+	for (u32 table = 0; !err && table < PBFT_SCRUB_TABLES; table++)
+		err = sweep_table(st, table, &changed);
+	return err ?: changed;
+}
+
+int pbft_store_find_damage(struct pbft_store *st, bool (*stop)(void *arg), void *arg)
+{
+	int found = 0, ret = pbft_store_begin(st) ?: pbft_store_sweep(st);
+
+	for (u32 page = 0; ret >= 0 && page < PBFT_TREE_PAGES; page++) {
+		ret = stop && stop(arg) ? -EINTR : pbft_scrub_current(st, page);
+		ret = ret == -EIO ? 1 : ret;
+		found += ret > 0 && !test_bit(page, st->damaged);
+		if (ret >= 0)
+			__set_bit(page, ret ? st->damaged : st->sound);
+	}
+	pbft_store_abort(st);
+	st->searched = ret < 0 ? 0 : st->head.seq + 1;
+	return ret < 0 ? ret : found;
 }
 
 bool pbft_store_counts_match(struct pbft_store *st)

@@ -29,7 +29,7 @@ static int report(const struct command *cmd, struct pbft_nl *nl, const char *nam
 		printf(", key generation %u\n", in->st.key_id);
 	}
 	if (r->damaged > r->repaired)
-		rc = failed(cmd, "%s: %u damaged pages are not repaired: move the database away and start the daemon with an empty one; it then fetches the state from the other replicas",
+		rc = failed(cmd, "%s: %u damaged pages are not repaired yet: the replica restarts, and fetches them from the other replicas",
 			    name, r->damaged - r->repaired);
 	else if (r->state != PBFT_RECOVERY_DONE)
 		rc = failed(cmd, "%s: the recovery was given up: its time slot ended, or the daemon exited", name);
