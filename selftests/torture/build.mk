@@ -14,12 +14,15 @@ stale-pbftd-src = selftests/torture/stale-pbftd.c
 progs += lying-pbftd
 lying-pbftd-src = selftests/torture/lying-pbftd.c
 
+progs += flip-bits
+flip-bits-src = selftests/torture/flip-bits.c
+
 progs += faulty-client
 faulty-client-src = selftests/torture/faulty-client.c selftests/torture/faulty-ops.c
 
 torture-progs := pbftd pbftctl pbft-redis pbft-service check-history evil-replica byzantine-pbftd \
 	stale-pbftd lying-pbftd torture-inject.so torture-service.so pbft-kv fake-hosts.so \
-	faulty-client pbft-etcd
+	faulty-client flip-bits pbft-etcd
 
 .PHONY: torture torture-programs torture-kernel
 ## torture-programs: build the programs of the torture test

@@ -7,7 +7,7 @@ import shutil
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any, Optional
+from typing import Optional
 
 from . import injector
 from .cluster import CONF, FULL_SIZES, Members, output_of
@@ -275,12 +275,7 @@ def lying_peer(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> 
     monitor.settle()
     monitor.log(f"{victim} is stopped, and falls behind")
     victim.kill()
-    # Peers keep their log for one window below the stable checkpoint.
-    status: dict[str, Any] = {}
-    monitor.wait(f"the status of {peer}", lambda: status.update(peer.status()) or "h" in status)
-    enough = status["h"] + 3 * status["config"]["window"]
-    while monitor.digests.latest < enough and victim in monitor.members().voters:
-        monitor.progress(20)
+    monitor.leave_behind(victim)
     victim.start()
     monitor.settle()
     lies = peer.log.read_text(errors="replace").count("lying about the changes")

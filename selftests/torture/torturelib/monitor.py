@@ -4,6 +4,7 @@ import json
 import subprocess
 import time
 from collections.abc import Callable
+from typing import Any
 
 from .checkers import Digests, check_agreed_time
 from .cluster import ADMIN_CLIENT, CLOCK_SKEW, CONF, Cluster, Members
@@ -79,6 +80,16 @@ class Monitor:
         for workload in self.workloads:
             self.wait(f"answers to {workload.name}",
                       lambda: workload.suspended or workload.answered >= workload.goal)
+
+    def leave_behind(self, stopped: Machine) -> None:
+        """Wait until this stopped voter can catch up only by fetching a state."""
+        peer = next(m for m in self.members().voters if m is not stopped)
+        status: dict[str, Any] = {}
+        self.wait(f"the status of {peer}", lambda: status.update(peer.status()) or "h" in status)
+        # Peers keep their log for one window below the stable checkpoint.
+        enough = status["h"] + 3 * status["config"]["window"]
+        while self.digests.latest < enough and stopped in self.members().voters:
+            self.progress(20)
 
     def run_pbftctl(self, *arguments: str) -> tuple[int, str]:
         """Run pbftctl while checking the cluster. Return its status, and its output or error."""
