@@ -74,9 +74,15 @@ int pbft_apply_members(struct pbft_store *st)
 		pbft_members_free(&st->members);
 	if (err)
 		return err == -ENOENT ? 0 : err;
-	return v.mv_size >= PBFT_DIGEST_LEN && pbft_members_match(&st->members, v.mv_data) ?
-		       0 :
-		       load(st);
+	if (v.mv_size >= PBFT_DIGEST_LEN && pbft_members_match(&st->members, v.mv_data))
+		return 0;
+	err = load(st);
+	if (err != -EIO || !st->awaits_repair)
+		return err;
+	/* Until the repair the daemon goes by its own files, as it does with an empty database. */
+	pbft_members_free(&st->members);
+	st->err[0] = 0;
+	return 0;
 }
 
 int pbft_apply_members_save(struct pbft_store *st)

@@ -135,16 +135,17 @@ static bool must_stop(void *d)
 }
 
 /*
- * If damage has stopped the replica, or an installation has left some, find the pages that must be
- * fetched. All may match their digests, because wrong records may stem from damage that is gone. So
- * fetch a certified state in any case. If the error then recurs, the peers have the same records.
+ * Find the pages that must be fetched if damage has stopped the replica, if an installation has left
+ * some, or if the members cannot be read. All may match their digests, because wrong records may stem
+ * from damage that is gone. So fetch a certified state in any case. If the error then recurs, the
+ * peers have the same records.
  */
 static int find_damage(struct daemon *d)
 {
 	struct pbft_store *st = d->store;
 	int found;
 
-	if (!d->damage[0] && !st->awaits_repair)
+	if (!d->damage[0] && !st->awaits_repair && pbft_apply_members(st) != -EIO)
 		return 0;
 	starts(d, "verifies its damaged database");
 	found = pbft_store_find_damage(st, must_stop, d);

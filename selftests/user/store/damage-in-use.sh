@@ -19,11 +19,16 @@ damage()
 	{ votes 3 && within 120 has_executed && stop 3 && run 3 && votes 3 &&
 		logs 3 'scrub has verified'; } || bail "machine 3 does not restart"
 	kill -STOP "$(cat pid.3)"
+	overwrite "$@"
+	kill -CONT "$(cat pid.3)"
+}
+
+overwrite()
+{
 	grep -abo "$1" "$(db 3)/data.mdb" >places || bail "$1 is not in the database"
 	while IFS=: read -r place _; do
 		printf %b "$3" | dd of="$(db 3)/data.mdb" bs=1 seek=$((place + $2)) conv=notrunc 2>/dev/null
 	done <places
-	kill -CONT "$(cat pid.3)"
 }
 
 last_batch() { pbftctl show "$(db "$1")" --json | sed -n 's/^ *"last_exec": *\([0-9]*\).*/\1/p' | head -n 1; }
@@ -55,6 +60,13 @@ damage readneedle -4 '\011'
 batches 40
 check "a read meets damage, and the client gets the right value" within 120 read_meets_it
 check "the scrub repairs it" logs 3 '1 damaged, 1 repaired'
+
+stop 3
+overwrite 'Endpoint = ' 0 e
+: >log.3
+run 3
+check "a replica starts although its list of members is damaged" logs 3 'pages are damaged'
+check "it repairs that list" is_repaired
 
 stop 3
 ctl snapshot save "$(db 3)" backup
