@@ -57,7 +57,7 @@ class Build:
                               [os.path.join(B, "bin", n) for n in names],
                               capture_output=True, text=True, timeout=LIMIT, check=True)
         for line in plan.stdout.splitlines():
-            words = shlex.split(line) if " -o " in line else []
+            words = shlex.split(line.partition(" 2>")[0]) if " -o " in line else []
             if "-c" in words:
                 self.compile[words[-1]] = words
             elif words:
