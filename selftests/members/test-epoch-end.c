@@ -4,6 +4,7 @@
 
 #include "../unit/kvstore.h"
 #include "../unit/tap.h"
+#include "apply/cluster_version.h"
 #include "pbftd/app/app.h"
 #include "fixture.h"
 
@@ -47,7 +48,7 @@ static u32 mtu(struct pbft_backend *b)
 	return 1400;
 }
 
-static void start(void)
+static void start(const char *dir)
 {
 	static const struct pbft_backend_ops ops = {
 		.bind = on_bind, .executed = on_executed, .checkpointed = on_checkpointed,
@@ -57,7 +58,7 @@ static void start(void)
 
 	pbft_app_destroy(app);
 	pbft_store_close(st);
-	st = test_store("db", 0);
+	st = test_store(dir, 0);
 	st->opts.file = first_file();
 	app = pbft_app_create(st, 0);
 	if (pbft_app_bind(app, &backend))
@@ -99,9 +100,30 @@ static void agree_on_end(void)
 	ok(safe_seq == 16,
 	   "after the last READY, capacity is reported up to the end of the epoch");
 	pbft_app_undo(app, 7);
-	ok(!pbft_apply_members(st) && !pbft_apply_epoch_end(st),
-	   "undoing the last READY also undoes the end of the epoch");
+	ok(!pbft_apply_epoch_end(st), "undoing the last READY also undoes the end of the epoch");
 	batch(7, MEMBER_CLIENT(3), false);
+}
+
+/* The core sends LOGGED replies up to safe_seq, and an undo does not lower that. */
+static void undo_lifted_role(void)
+{
+	start("roles");
+	if (pbft_store_enable_version(st, PBFT_CLUSTER_VERSION_MAX))
+		abort();
+	make_bootstrap(first_file(), 0xf);
+	batch(1, 100, false);
+	make_change(st->members.now, "allow r read a assign 101 r", "12");
+	batch(2, 100, false);
+	ok(status == PBFT_ST_OK && !safe_seq, "no LOGGED replies are allowed while a client has a role");
+	make_change(st->members.now, "assign 101 all", "12");
+	batch(3, 100, true);
+	ok(status == PBFT_ST_OK && !safe_seq, "a batch that lifts the last role may be undone, and allows none");
+	pbft_app_undo(app, 3);
+	ok(st->members.rules && st->members.rules->n_assigned, "the undo restores the role at once");
+	batch(3, 100, false);
+	next_op_len = pbft_kv_put((u8 *)&next_op, sizeof(next_op), "a", 1, "b", 1);
+	batch(4, 101, false);
+	ok(status == PBFT_ST_OK && safe_seq > 4, "the batch after the one that lifts it allows them");
 }
 
 static void relay_cannot_read(void)
@@ -124,7 +146,7 @@ static void relay_cannot_read(void)
 int main(void)
 {
 	test_begin();
-	start();
+	start("db");
 	agree_on_end();
 	next_op_len = pbft_kv_put((u8 *)&next_op, sizeof(next_op), "a", 1, "b", 1);
 	batch(8, MEMBER_CLIENT(1), false);
@@ -144,7 +166,7 @@ int main(void)
 		   "no batch above the end of the epoch is executed or answered%s",
 		   pass ? ", after a restart" : "");
 		ok(!reads(100), "no READ is answered at the end of the epoch");
-		start();
+		start("db");
 	}
 	ok(!pbft_store_verify(st) && !pbft_store_set_epoch(st, 2, 0), "the database is sound, and goes to the next epoch");
 	batch(17, 100, false);
@@ -163,6 +185,7 @@ int main(void)
 	ok(status == PBFT_ST_APP_ERROR && !reads(101), "a revoked client neither writes nor reads");
 	ok(!all_changed && !may_keep, "the refused read of a revoked client is not cached");
 	ok(safe_seq == 18, "no capacity for LOGGED replies is reported right after a revocation");
+	undo_lifted_role();
 	pbft_app_destroy(app);
 	pbft_store_close(st);
 	relay_cannot_read();

@@ -230,7 +230,8 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	check_store(app, pbft_announce_batch(&app->announce, head->time));
 	if (failed(app))
 		return;
-	a->safe_seq = pbft_announce_safe_seq(&app->announce);
+	/* The guarantee must also hold in the state before the batch, which may be undone. */
+	a->safe_seq = pbft_apply_max_logged_seq(app->st, pbft_announce_safe_seq(&app->announce));
 	check_store(app, execute(app, head, reqs, count, tentative));
 	if (app->backend->old_module && app->st->apply->version >= PBFT_SINCE_PROPOSED_TIME)
 		fail(app, "the loaded module is too old for the cluster's version: load that of this release");
@@ -251,7 +252,7 @@ void pbft_app_undo(struct pbft_app *app, u64 seq)
 		return;
 	}
 	pbft_waiters_wake_all(&app->waiters);
-	check_store(app, pbft_tentative_rollback(app->st));
+	check_store(app, pbft_tentative_rollback(app->st) ?: pbft_apply_members(app->st));
 	if (app->st->head.seq != seq - 1)
 		fail(app, "cannot roll back a batch that is not the last tentative one");
 }
