@@ -28,7 +28,7 @@ COUNTER(held, "PRE-PREPAREs that waited for their requests, or for peers to auth
 COUNTER(clock_refused, "PRE-PREPAREs refused for a time too far from this replica's clock."),
 COUNTER(reads, "READs answered from the current state, without ordering."),
 COUNTER(reads_refused, "READs that the client must resubmit for ordering."),
-COUNTER(reads_dropped, "READs dropped because the client had too many or the outbox was full."),
+COUNTER(reads_dropped, "READs dropped as replays, or because the client had too many or the outbox was full."),
 COUNTER(owed, "Replies built from the application's stored result, as the reply cache had none."),
 COUNTER(tentative, "Batches executed before they were committed."),
 COUNTER(undone, "Tentative batches that were rolled back."),

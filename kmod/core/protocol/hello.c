@@ -120,6 +120,7 @@ void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	if (!cl->lookup.begun || cl->hello.session != le64_to_cpu(m->session))
 		begin_lookup(c, cl);
+	pbft_read_session_is(cl, le64_to_cpu(m->session));
 	cl->hello.session = le64_to_cpu(m->session);
 	cl->hello.seq = pkt->head.seq;
 	if (!needs_lookup(c, cl))

@@ -74,6 +74,7 @@ void pbft_accusations_end(struct pbft_core *c);
 void pbft_on_ping(struct pbft_core *c, const struct pbft_packet *pkt);
 /* Call when batch @b has committed, while its requests are still pending. */
 void pbft_pace_committed(struct pbft_core *c, const struct pbft_batch *b);
+void pbft_pace_padded(struct pbft_core *c);	/* the same for an empty batch of the proposer */
 void pbft_pace_executed(struct pbft_core *c, u64 took);
 void pbft_pace_tick(struct pbft_core *c);
 u64 pbft_pace_due(const struct pbft_core *c);
@@ -201,6 +202,8 @@ void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 
 /* read.c: the read-only path */
 void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt);
+/* From now on, drop the client's READs of earlier sessions than this. */
+void pbft_read_session_is(struct pbft_client *cl, u64 session);
 void pbft_reads_due(struct pbft_core *c);
 void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl, const struct pbft_pending *p);
 /* Ask the application for the number of the client's stored session. */

@@ -18,6 +18,10 @@
  */
 #include "core/internal.h"
 
+/* A client may repeat READs so often for each new one, and so often in advance. */
+#define REPEATS_EACH	4u
+#define REPEATS_MAX	(REPEATS_EACH * PBFT_READINGS)
+
 /*
  * Is the pending-read slot @r unused or expired? It expires after the base timeout, because its
  * client waits no longer than that.
@@ -247,6 +251,36 @@ static void reply(struct pbft_core *c, struct pbft_client *cl, struct pbft_pendi
 	pbft_buf_put(buf);
 }
 
+void pbft_read_session_is(struct pbft_client *cl, u64 session)
+{
+	if (cl->read_session == session)
+		return;
+	cl->read_session = session;
+	cl->read_highest = 0;
+	cl->reads_repeated = 0;
+}
+
+/*
+ * Should READ @t of @session be dropped as a replay? A client repeats a READ whose replies are
+ * lost, possibly after thousands of later ones, so an old number alone proves nothing. Instead each
+ * new READ allows a few old ones.
+ */
+static bool is_replay(struct pbft_client *cl, u64 session, u64 t)
+{
+	if (session < cl->read_session)
+		return true;
+	pbft_read_session_is(cl, session);
+	if (t > cl->read_highest) {
+		cl->read_highest = t;
+		cl->reads_repeated -= min(cl->reads_repeated, REPEATS_EACH);
+		return false;
+	}
+	if (cl->reads_repeated == REPEATS_MAX)
+		return true;
+	cl->reads_repeated++;
+	return false;
+}
+
 void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_request *m = pkt->data;
@@ -256,6 +290,10 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	if (!cl)
 		return;
+	if (is_replay(cl, session, pkt->head.seq)) {
+		c->cnt.reads_dropped++;
+		return;
+	}
 	if (!c->cfg.read_only || !may_read(c)) {
 		refuse(c, cl, session, pkt->head.seq);
 		return;

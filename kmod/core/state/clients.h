@@ -158,6 +158,9 @@ struct pbft_client {
 	/* The client's outstanding reads; allocated on first use. */
 	struct pbft_pending_read *readings;
 	u32 readings_used;	/* no later entry has ever been used */
+	/* These tell new READs from replayed ones: see read.c. */
+	u32 reads_repeated;	/* READs with an old number that new ones have not paid for */
+	u64 read_session, read_highest;	/* the newest session, and its READs' highest number */
 };
 
 static inline bool pbft_key_suspected(const struct pbft_client *cl, u64 now)

@@ -320,6 +320,54 @@ static void test_known_digest(void)
 	peers_stop(&p);
 }
 
+/* Send READ @number, and answer it. Has it reached the application? */
+static bool executed(u64 number)
+{
+	return asked(number) && !answer(0, 0, true);
+}
+
+static u32 executed_of(u64 first, u64 last)
+{
+	u32 count = 0;
+
+	while (first <= last)
+		count += executed(first++);
+	return count;
+}
+
+static void say_hello(u64 session)
+{
+	const __le64 body = cpu_to_le64(session);
+
+	peers_send(&p, PBFT_HELLO, PEERS_CLIENT, 0, 1, &body, sizeof(body));
+}
+
+static void test_replays(void)
+{
+	u32 count = 0;
+
+	start(true);
+	p.session = 5;
+	for (u64 t = 1; t <= 1000; t++)
+		for (u32 copy = 0; copy < 5; copy++)
+			count += executed(t);
+	ok(count == 5000, "a client may repeat each of its READs four times");
+	ok(executed(1), "it may repeat a READ after a thousand later ones");
+	count = executed_of(1, 1000);
+	ok(count <= 256, "of a session's replayed READs, %u are executed", count);
+	p.now += p.cfg.t_max;
+	ok(!executed_of(1, 1000), "none is when they are replayed again");
+	ok(executed(1001) && executed(1001), "the client's next READ and its repetition are executed");
+	say_hello(7);
+	ok(!executed_of(1000, 1010) && !p.sent[PBFT_READ_REPLY],
+	   "after the next program's HELLO, no READ of the earlier session is executed or answered");
+	p.session = 9;
+	ok(executed(1), "a READ may overtake the HELLO of its session");
+	p.session = 7;
+	ok(!executed(1), "that READ ends the earlier session too");
+	peers_stop(&p);
+}
+
 int main(void)
 {
 	test_off();
@@ -332,5 +380,6 @@ int main(void)
 	test_unreported();
 	test_long();
 	test_known_digest();
+	test_replays();
 	return done_testing();
 }
