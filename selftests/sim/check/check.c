@@ -307,6 +307,7 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 		break;
 	case PBFT_READ_REPLY:
 		check_reply_seq(node, (const void *)h);
+		check_read_reply(node, (const void *)h);
 		break;
 	case PBFT_COMMITTED:
 		sent_committed(node, (const void *)h);

@@ -425,6 +425,7 @@ void checker_executed(struct sim_node *node, const struct pbft_log_head *head,
 	if (node->app.state.corrupt)
 		return;
 	members_executed(node);
+	check_registers(node);
 	if (!s->executed) {
 		s->executed = true;
 		s->results = results;

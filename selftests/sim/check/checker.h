@@ -18,6 +18,10 @@ struct checker_pp {
 	u64 view;		/* highest view in which a correct replica pre-prepared d */
 };
 
+struct checker_bits {
+	u64 known, value;
+};
+
 struct checker_slot {		/* what is known about one sequence number */
 	bool committed, applied, executed, checkpointed, locked;
 	u32 first;		/* the replica that committed it first */
@@ -36,6 +40,7 @@ struct checker_slot {		/* what is known about one sequence number */
 	u64 ck_by;			/* correct replicas that took that checkpoint */
 	struct checker_pp pp[CHECKER_DIGESTS];
 	u32 pp_count;
+	struct checker_bits registers[KV_KEYS];	/* after this batch */
 };
 
 enum checker_kind { CHECKER_Q, CHECKER_P, CHECKER_COMMITS, CHECKER_PREPARED };
@@ -149,6 +154,10 @@ void checker_vc_seen(struct checker *g, u32 from, const struct pbft_view_change 
 void check_committed(struct sim_node *node, u64 seq);
 void check_send(struct sim_node *node, const struct pbft_out *out);
 void check_apply(struct sim_node *node, const struct checker_apply *a);
+
+/* check-reads.c */
+void check_registers(struct sim_node *node);	/* after a final execution */
+void check_read_reply(struct sim_node *node, const struct pbft_reply *m);
 
 /* oracle.c */
 void oracle_new_view(struct sim_node *node, const struct pbft_new_view *m);

@@ -55,6 +55,7 @@ struct client_slot {
 struct sim_read {		/* one READ, as the history records it */
 	u32 client;
 	u8 key;
+	u64 session, number;
 	u64 mask, value;
 	u64 invoke, done;	/* virtual times of call and return; done is 0 if unanswered */
 	u64 at;			/* reads_check() linearizes the READ after this batch */

@@ -53,6 +53,8 @@ static void begin(struct sim_client *c, struct client_read *r, u8 key, u64 mask)
 	read = &sim->history->reads[r->index];
 	memset(read, 0, sizeof(*read));
 	read->client = c->id;
+	read->session = c->session;
+	read->number = r->number;
 	read->key = key;
 	read->mask = mask;
 	read->invoke = sim->now;
