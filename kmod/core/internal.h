@@ -422,6 +422,20 @@ static inline bool pbft_within(const struct pbft_core *c, u64 since, u64 t)
 	return since && c->now - since < t;
 }
 
+/* Are two checkpoints due? Then nothing more executes until one of them is written. */
+static inline bool pbft_two_are_unstable(const struct pbft_core *c)
+{
+	return c->last_committed >= c->h + 2 * c->cfg.k;
+}
+
+/* Return the client whose request timer expires first, or NULL. */
+static inline struct pbft_client *pbft_oldest_waiting(const struct pbft_core *c)
+{
+	if (list_empty(&c->waiting))
+		return NULL;
+	return list_first_entry(&c->waiting, struct pbft_client, wait_node);
+}
+
 /*
  * Does a vote received at time @heard still count? Votes expire, because otherwise the votes of
  * replicas that were faulty at different times could add up to f + 1. Correct replicas retransmit

@@ -6,10 +6,10 @@
  */
 #include "entry.h"
 
-/* Is the whole window committed, so that only a new stable checkpoint allows progress? */
+/* Does a live proposer wait for a stable checkpoint, because the whole window is committed? */
 static bool window_full(const struct pbft_core *c)
 {
-	return max(c->last_committed, c->h) >= pbft_high(c);
+	return max(c->last_committed, c->h) >= pbft_high(c) && !pbft_proposer_is_silent(c);
 }
 
 /*
@@ -22,25 +22,19 @@ static bool quorum_reachable(const struct pbft_core *c)
 	return pbft_is_quorum(&c->voters, pbft_peers_present(c) | BIT_ULL(c->self));
 }
 
-static struct pbft_client *oldest_waiting(const struct pbft_core *c)
-{
-	if (list_empty(&c->waiting))
-		return NULL;
-	return list_first_entry(&c->waiting, struct pbft_client, wait_node);
-}
-
 /*
  * Does our own application lag behind the committed batches, or is the proposer excused by the work
  * that it has just had done (pace.c)? Then the load is the likely cause of a timeout, and we do not
  * suspect the primary. If it passes a client over meanwhile, pace.c accuses it. Return false
  * despite the load once the application has been silent for t_max (TimeoutMax), or a client has
- * waited that long.
+ * waited that long. Batches that only wait for our checkpoint do not excuse a silent proposer.
  */
 static bool is_loaded(const struct pbft_core *c)
 {
-	struct pbft_client *cl = oldest_waiting(c);
+	struct pbft_client *cl = pbft_oldest_waiting(c);
+	const u64 due = pbft_proposer_is_silent(c) ? c->delivered.seq : c->last_committed;
 
-	return (c->executed.seq < c->last_committed || c->pace.credit) &&
+	return (c->executed.seq < due || c->pace.credit) &&
 	       pbft_within(c, c->app_progress, c->cfg.t_max) &&
 	       (!cl || c->now - cl->wait_since < c->cfg.t_max);
 }
@@ -49,7 +43,7 @@ static bool is_loaded(const struct pbft_core *c)
 static u64 view_deadline(const struct pbft_core *c)
 {
 	u64 t = pbft_timeout(c, c->view), at = U64_MAX;
-	struct pbft_client *cl = oldest_waiting(c);
+	struct pbft_client *cl = pbft_oldest_waiting(c);
 
 	if (pbft_proposer_left(c))
 		return c->now;
@@ -236,8 +230,8 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 			at = min(at, c->now + c->cfg.t_resend);
 	}
 	at = min(at, view_deadline(c));
-	if (!c->pending && oldest_waiting(c))
-		at = min(at, oldest_waiting(c)->wait_since + c->cfg.t_base / 2);
+	if (!c->pending && pbft_oldest_waiting(c))
+		at = min(at, pbft_oldest_waiting(c)->wait_since + c->cfg.t_base / 2);
 	/* never return a time in the past, because the host would then tick in a busy loop */
 	at = max(at, c->now + c->cfg.t_resend / 4);
 	if (c->proposer == c->self && c->pending_total && c->last_pp + pbft_batch_gap(c) > c->now)

@@ -14,7 +14,7 @@ progs += pbft-sim
 pbft-sim-src := $(core-src) $(sim-world) $(sim-own)
 pbft-sim-lib := $(sim-wrap)
 
-progs += pbft-sim-drag pbft-sim-keys pbft-sim-disks
+progs += pbft-sim-drag pbft-sim-keys pbft-sim-disks pbft-sim-excuses
 sim-drag := selftests/sim/drag-load.c selftests/sim/drag-run.c
 pbft-sim-drag-src := $(core-src) $(sim-world) $(sim-drag) selftests/sim/drag.c
 pbft-sim-drag-lib := $(sim-wrap)
@@ -22,7 +22,9 @@ pbft-sim-keys-src := $(core-src) $(sim-world) $(sim-drag) selftests/sim/keys.c
 pbft-sim-keys-lib := $(sim-wrap)
 pbft-sim-disks-src := $(core-src) $(sim-world) $(sim-drag) selftests/sim/disks.c
 pbft-sim-disks-lib := $(sim-wrap)
-$(foreach f,drag drag-load drag-run keys disks,$(eval selftests/sim/$(f)-cflags := -Ikmod/core))
+pbft-sim-excuses-src := $(core-src) $(sim-world) $(sim-drag) selftests/sim/excuses.c
+pbft-sim-excuses-lib := $(sim-wrap)
+$(foreach f,drag drag-load drag-run keys disks excuses,$(eval selftests/sim/$(f)-cflags := -Ikmod/core))
 
 # The same simulator for long runs, built by gcc with whole-program, native and profile-guided
 # optimization.

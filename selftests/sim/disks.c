@@ -25,6 +25,11 @@ static const struct slow_case {
 	{ "a slower primary, often", { .commit = { 1900 * MS, SEC, SEC, SEC } }, SEC },
 	{ "a slower primary", { .commit = { 7 * SEC, 4 * SEC, 4 * SEC, 4 * SEC } }, 2 * SEC },
 	{ "a shared disk", { .commit = ALL(2 * SEC), .shared_disk = true }, 3 * SEC },
+	{ "checkpoints that all ask for", { .commit = ALL(2 * SEC), .checkpoints_by = 0xf }, 3 * SEC },
+	{ "checkpoints that a backup asks for", { .commit = ALL(2 * SEC), .checkpoints_by = 8 }, 3 * SEC },
+	{ "checkpoints that the primary asks for", { .commit = ALL(2 * SEC), .checkpoints_by = 1 }, 3 * SEC },
+	{ "checkpoints that all ask for on one disk",
+	  { .commit = ALL(2 * SEC), .shared_disk = true, .checkpoints_by = 0xf }, 5 * SEC },
 	{ "stalling journals",
 	  { .fault = DRAG_ALL_DISKS, .delay = 1500 * MS, .flush = 25 * MS }, 2 * SEC },
 };
@@ -36,7 +41,7 @@ static const struct slow_case faulty[] = {
 	{ "late proposals",
 	  { .commit = ALL(2 * SEC), .fault = DRAG_PROPOSALS, .delay = 450 * MS }, 4 * SEC },
 	{ "a disk of a tenth of the speed", { .commit = { 40 * SEC, 4 * SEC, 4 * SEC, 4 * SEC } }, 4 * SEC },
-	{ "a dead primary", { .commit = ALL(8 * SEC), .fault = DRAG_DEAD }, 9 * SEC },
+	{ "a dead primary", { .commit = ALL(8 * SEC), .fault = DRAG_DEAD }, 5 * SEC },
 	{ "late proposals beside one slow disk",
 	  { .commit = { [3] = 8 * SEC }, .fault = DRAG_PROPOSALS, .delay = 450 * MS }, 1500 * MS },
 	{ "late proposals beside ordinary disks",
@@ -49,11 +54,14 @@ static const struct slow_case harmless[] = {
 	{ "one slow backup", { .commit = { [1] = 2 * SEC } }, 0 },
 };
 
+static bool init;	/* each case runs with the sizes of pbftctl init, and with those of genconf */
+
 static struct drag_result run(struct slow_case c, u64 from, u64 until)
 {
 	struct drag_result res;
 
 	c.setup.hop = c.setup.hop ?: 3 * MS;
+	c.setup.init = init;
 	c.setup.from = from;
 	c.setup.until = until;
 	res = drag_run(&c.setup);
@@ -103,8 +111,12 @@ int main(int argc, char **argv)
 {
 	const char *text = argc > 1 ? argv[1] : "";
 
-	check_all(slow, ARRAY_SIZE(slow), text, check_slow);
-	check_all(faulty, ARRAY_SIZE(faulty), text, check_faulty);
-	check_all(harmless, ARRAY_SIZE(harmless), text, check_harmless);
+	for (int round = 0; round < 2; round++) {
+		init = round;
+		printf("# the sizes of pbftctl %s\n", init ? "init" : "genconf");
+		check_all(slow, ARRAY_SIZE(slow), text, check_slow);
+		check_all(faulty, ARRAY_SIZE(faulty), text, check_faulty);
+		check_all(harmless, ARRAY_SIZE(harmless), text, check_harmless);
+	}
 	return done_testing();
 }

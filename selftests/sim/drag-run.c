@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The network and the adversaries of pbft-sim-drag. The cluster has the settings of pbftctl init. */
+/* The network and the adversaries of pbft-sim-drag. */
 #include <stdio.h>
 #include <stdlib.h>
 #include "internal.h"
@@ -21,6 +21,7 @@ static struct {
 	/* With DRAG_STARVE: when each request is taken up, and the last of these times. */
 	struct { u64 t, at; } due[SIM_CLIENTS_MAX][4 * PBFT_CLIENT_WINDOW];
 	u64 last_due;
+	u64 dripped_at, asked_at;
 } run;
 
 static bool is_in(u64 replicas, u32 end)
@@ -207,6 +208,39 @@ static void adapt(struct sim *sim)
 	run.debt = debt;
 }
 
+/* Change the state of a faulty replica's own core, so that it proposes what a correct one would not. */
+static void steer(struct sim *sim, struct pbft_core *c)
+{
+	if (set.hurries)
+		memset(&c->disks, 0, sizeof(c->disks));
+	if (set.padding == DRAG_FILL) {
+		c->pad_until = U64_MAX;
+	} else if (set.padding == DRAG_TO_CHECKPOINT) {
+		c->pad_until = c->h + c->cfg.k;
+	} else if (set.padding == DRAG_DRIP && sim->now >= run.dripped_at + SEC / 4) {
+		c->pad_until = c->next_seq;
+		run.dripped_at = sim->now;
+	}
+	c->disks.asked_until = c->pad_until;
+	/* It does not give up its view. */
+	c->pace.credit = SEC;
+}
+
+static void ask_for_checkpoints(struct sim *sim)
+{
+	if (sim->now < run.asked_at + SEC)
+		return;
+	run.asked_at = sim->now;
+	for (u64 left = set.checkpoints_by; left; left &= left - 1) {
+		struct sim_node *node = &sim->nodes[__ffs64(left)];
+
+		if (node->paused_until > sim->now)
+			continue;
+		pbft_force_checkpoint(node->core, replica_enter(node));
+		replica_leave(node);
+	}
+}
+
 static void accuse_falsely(struct sim *sim, u32 from)
 {
 	const struct pbft_core *c = witness(sim);
@@ -279,6 +313,7 @@ static void act(struct sim *sim, u64 period)
 		run.stalled_until = sim->now + run.delay;
 	if (!set.delay)
 		adapt(sim);
+	ask_for_checkpoints(sim);
 	for (u32 i = 0; i < set.n; i++) {
 		u64 *until = &sim->nodes[i].paused_until;
 
@@ -309,6 +344,11 @@ static void make_plan(struct sim_plan *plan)
 	};
 	drag_load_plan(plan, &set);
 	pbft_config_default(&plan->cfg);
+	if (set.init) {
+		plan->cfg.k = 128;
+		plan->cfg.batch_bytes = 65536;
+		plan->cfg.inline_max = 16384;
+	}
 	plan->cfg.t_status = set.status ?: plan->cfg.t_status;
 	plan->cfg.batch_max = set.batch_max ?: plan->cfg.batch_max;
 	for (u32 i = 0; set.weights && i < set.n; i++)
@@ -350,7 +390,7 @@ struct drag_result drag_run(const struct drag_setup *setup)
 	sim->intercept = carry;
 	sim_init(sim, 1, &plan);
 	drag_load_begin(sim);
-	while (sim->now < set.until && sim_event_next(sim, &ev)) {
+	while (sim->now < set.until && !(set.until_change && view) && sim_event_next(sim, &ev)) {
 		if (postponed(sim, &ev))
 			continue;
 		sim_dispatch(sim, &ev);
@@ -358,15 +398,18 @@ struct drag_result drag_run(const struct drag_setup *setup)
 			printf("Bail out! %s\n", sim->violation);
 			exit(1);
 		}
-		if (sim->now >= next) {
+		if (sim->now >= next && (res.began || !set.condition || set.condition(witness(sim)))) {
+			res.began = res.began ?: sim->now;
 			next = sim->now + period;
 			act(sim, period);
 		}
+		if ((run.faulty || set.fault == DRAG_DEAD) && (set.padding || set.hurries))
+			steer(sim, sim->nodes[0].core);
 		drag_load_continue(sim);
 		if (view == witness(sim)->view)
 			continue;
 		view = witness(sim)->view;
-		res.last_change = sim->now - min(sim->now, set.begins_at);
+		res.last_change = res.began ? sim->now - res.began : 0;
 		res.first_change = res.first_change ?: res.last_change;
 	}
 	summarize(sim, &res);

@@ -34,6 +34,14 @@ enum drag_fault {
 	DRAG_WITHHOLD,		/* it gives large requests to the primary alone */
 };
 
+/* The empty batches that a faulty proposer sends whenever it has no request to order. */
+enum drag_padding {
+	DRAG_NO_PADDING,
+	DRAG_FILL,		/* as many as the window takes */
+	DRAG_DRIP,		/* four a second */
+	DRAG_TO_CHECKPOINT,	/* up to a checkpoint, if no other is being written */
+};
+
 /* The first six clients share a key, and the other two have their own. */
 enum drag_key { DRAG_SHARED, DRAG_SECOND, DRAG_THIRD, DRAG_KEYS };
 
@@ -64,15 +72,22 @@ struct drag_setup {
 	u32 turn, batch_max;
 	bool crash_only, weights, old_clients;
 	u64 old;		/* replicas that ignore PINGs, like an older release */
+	bool init;		/* the sizes of pbftctl init, instead of those of genconf */
 	u64 status;		/* StatusInterval */
 	u64 hop;		/* 1 ms; each message takes up to a fifth longer */
 	u64 from, until;	/* the measured time */
+	bool until_change;	/* end earlier, with the first view change */
 
 	enum drag_fault fault;
 	u64 delay;		/* 0: the adversary adapts it to the backups' secret state */
 	u64 runs_for;		/* with DRAG_STOPS; 10 ms */
 	u64 begins_at;		/* DRAG_BEGIN */
 	u64 moves_at;		/* then replica 0 recovers, and replica 1 gets its fault */
+	/* A condition at a correct backup. If it is given, the fault begins only when it holds. */
+	bool (*condition)(const struct pbft_core *backup);
+	enum drag_padding padding;
+	bool hurries;		/* a faulty proposer leaves no gaps, and ignores its disk */
+	u64 checkpoints_by;	/* from then on, these replicas ask for a checkpoint every second */
 	u64 dead;		/* replicas that die before the fault begins */
 
 	u32 jitter;		/* percent of a hop, with an exponential tail */
@@ -101,6 +116,7 @@ struct drag_result {
 	struct drag_served keys[DRAG_KEYS];
 	double copies;		/* the share of requests that reached a backup directly */
 	u64 views;
+	u64 began;		/* when the fault began; 0: its condition never held */
 	u64 first_change;	/* since the fault began */
 	u64 last_change;
 	u64 suspicions;		/* of client keys, at all replicas */

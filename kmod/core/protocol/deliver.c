@@ -56,16 +56,23 @@ void pbft_advance_committed(struct pbft_core *c)
 	struct pbft_slot *s;
 
 	while (pbft_slot_done(c, (s = pbft_slot(c, c->last_committed + 1)))) {
+		/* The empty batches of a NEW-VIEW fill gaps, and are not the proposer's choice. */
+		const bool padding = !s->cbatch && s->seq > c->nv_max;
+
 		c->last_committed++;
 		c->committed_after = max(c->committed_after, pbft_slot_after(c, s));
+		pbft_disks_committed(c, padding);
 		c->commit_progress = c->now;
-		pbft_disks_committed(c);
 		c->quorum_lost = false;
 		c->cnt.batches++;
 		if (unlikely(c->pace.left_out))
 			pbft_forward_committed(c);
 		if (unlikely(c->v_progress != c->view) && resets_backoff(c, s))
 			c->v_progress = c->view;
+		if (padding) {
+			pbft_pace_padded(c);
+			pbft_schedule_padded(c);
+		}
 		if (!s->cbatch) {
 			c->cnt.batches_null++;
 			continue;

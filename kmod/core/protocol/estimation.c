@@ -93,6 +93,13 @@ static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
 }
 
+/* The proposer is not to blame for null batches that another replica has asked for. */
+static void note_asked(struct pbft_core *c, u32 by, u64 point)
+{
+	if (by != c->proposer)
+		c->disks.asked_until = max(c->disks.asked_until, point);
+}
+
 /*
  * Ask the proposer to fill the log with null batches up to the next checkpoint. This reuses the
  * REJOIN message, by which a recovering replica asks for null batches or a view change. It causes
@@ -107,6 +114,7 @@ void pbft_request_checkpoint(struct pbft_core *c)
 	next = (seen / c->cfg.k + 1) * c->cfg.k;
 	if (c->has_turns)
 		c->pad_until = max(c->pad_until, next);
+	note_asked(c, c->self, next);
 	send_rejoin(c, next, c->view);
 }
 
@@ -346,6 +354,8 @@ void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
 	struct pbft_known_peer *p = &c->peers[pkt->head.sender];
 	u64 point = pkt->head.seq, view = pkt->head.view;
 
+	if (point <= c->h + 2 * c->cfg.l)
+		note_asked(c, pkt->head.sender, point);
 	if (c->pending || !pbft_may_vote(c))
 		return;
 	if (c->has_turns && point > c->h && point <= c->h + 2 * c->cfg.l)

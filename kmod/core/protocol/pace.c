@@ -48,11 +48,17 @@ static u64 debt_max(const struct pbft_core *c)
 
 /* ---- the clock of the proposer's time ------------------------------------- */
 
+/* Would we see what the proposer does? */
+static bool may_observe(const struct pbft_core *c)
+{
+	return c->pace.allowance && !c->pending && c->bound && !c->fetching && !c->behind_since &&
+	       pbft_may_vote(c);
+}
+
 /* Could a correct proposer have our requests committed now, and would we see it? */
 static bool may_judge(const struct pbft_core *c)
 {
-	return c->pace.allowance && !c->pending && c->bound && !c->fetching && !c->behind_since &&
-	       c->last_committed < pbft_high(c) && pbft_may_vote(c);
+	return may_observe(c) && c->last_committed < pbft_high(c);
 }
 
 static void advance_clock(struct pbft_core *c)
@@ -120,6 +126,8 @@ static void follow_proposer(struct pbft_core *c)
 	p->checked_clock = p->clock;
 	p->stall = 0;
 	p->slow_since = 0;
+	c->disks.unasked = 0;
+	c->disks.padded = false;
 	update_expected(c);
 }
 
@@ -144,7 +152,7 @@ static bool has_drained(const struct pbft_core *c, u32 seq)
 
 /*
  * Has request @r of @cl waited for long enough that the proposer should have proposed it? The clock
- * may be stopped by the load, so batches count too.
+ * may be stopped by the load, so batches and the real time count too.
  */
 static bool is_overdue(struct pbft_core *c, const struct pbft_client *cl, struct pbft_pending *r)
 {
@@ -155,7 +163,8 @@ static bool is_overdue(struct pbft_core *c, const struct pbft_client *cl, struct
 		r->timing.seq = c->last_committed;
 	}
 	return p->clock - r->timing.seen >= relay_after(p) ||
-	       (has_drained(c, r->timing.seq) && !pbft_key_may_be_held(c, cl->key));
+	       ((has_drained(c, r->timing.seq) || !pbft_within(c, r->arrived, debt_max(c))) &&
+		!pbft_key_may_be_held(c, cl->key));
 }
 
 /* The proposer has the requests of the batches in flight, so these need no relay. */
@@ -210,6 +219,7 @@ static bool passed_over(struct pbft_core *c, struct pbft_client *cl,
 struct lateness {
 	u64 late;		/* time since the last examination in which a request was late */
 	u64 longest_wait;
+	bool deliberate;	/* the proposer has ordered something else instead */
 };
 
 static void time_client(struct pbft_core *c, struct pbft_client *cl, struct lateness *found)
@@ -246,6 +256,7 @@ static void time_client(struct pbft_core *c, struct pbft_client *cl, struct late
 	most = min(most, wait - grace(p));
 	found->late = max(found->late, most);
 	found->longest_wait = max(found->longest_wait, wait);
+	found->deliberate |= skipped;
 	/* The relay may have been lost. */
 	if (first->relayed)
 		pbft_relay_to_proposer(c, first);
@@ -253,7 +264,7 @@ static void time_client(struct pbft_core *c, struct pbft_client *cl, struct late
 
 /*
  * One stall is no reason for an accusation, however long it is. The proposer may have paused once,
- * and if it has stopped for good, the timeout replaces it.
+ * and if it has stopped for good, the timeout replaces it. A deliberate delay is no stall.
  */
 static void charge(struct pbft_core *c, const struct lateness *found)
 {
@@ -270,17 +281,26 @@ static void charge(struct pbft_core *c, const struct lateness *found)
 	/* The others may have committed the request without us. */
 	c->status_soon |= p->stall >= c->cfg.t_resend;
 	peer->debt = min(peer->debt + late, DEBT_KEPT * c->cfg.t_base);
-	p->stall = min(p->stall + late, peer->debt);
+	p->stall = found->deliberate ? 0 : min(p->stall + late, peer->debt);
 	peer->longest_stall = max(peer->longest_stall, p->stall);
 	peer->longest_wait = max(peer->longest_wait, found->longest_wait);
-	if (c->view_batches && peer->debt >= debt_max(c) &&
+	if ((c->view_batches || found->deliberate) && peer->debt >= debt_max(c) &&
 	    peer->debt - peer->longest_stall >= c->cfg.t_base / REPEATED_PART)
 		pbft_accuse(c, PBFT_SLOW_REQUESTS, peer->longest_wait);
 }
 
 static bool has_requests_to_time(const struct pbft_core *c)
 {
-	return !list_empty(&c->waiting) && !pbft_proposes(c) && may_judge(c);
+	return !list_empty(&c->waiting) && !pbft_proposes(c) && may_observe(c);
+}
+
+/*
+ * Has the proposer filled the log with its own empty batches? Then every client waits for a
+ * checkpoint, whether we know of its request or not.
+ */
+static bool wastes_window(const struct pbft_core *c)
+{
+	return unlikely(c->disks.padded) && pbft_two_are_unstable(c) && may_observe(c);
 }
 
 static void examine(struct pbft_core *c)
@@ -299,19 +319,43 @@ static void examine(struct pbft_core *c)
 			time_client(c, cl, &found);
 		}
 	}
+	if (wastes_window(c)) {
+		/* If no request is known, only the PINGs cause examinations. */
+		found.late = min(c->now - c->pace.checked_at, pbft_ping_interval(c));
+		found.longest_wait = max(found.longest_wait, c->now - c->disks.due_since);
+		found.deliberate = true;
+		c->pace.active_at = c->now;
+	}
 	charge(c, &found);
 	c->pace.checked_at = c->now;
 	c->pace.checked_clock = c->pace.clock;
+}
+
+/* Many batches can commit at once, and passed_over() must not miss them. */
+static void examine_commit(struct pbft_core *c)
+{
+	const struct pbft_pace *p = &c->pace;
+
+	if (has_requests_to_time(c) && (!pbft_within(c, p->checked_at, p->allowance / COMMIT_PART) ||
+					c->last_committed % (IN_FLIGHT * c->cfg.pipeline) == 0))
+		examine(c);
+	else
+		advance_clock(c);
+}
+
+void pbft_pace_padded(struct pbft_core *c)
+{
+	if (list_empty(&c->waiting) && !c->disks.padded)
+		return;
+	examine_commit(c);
+	c->pace.active_at = c->now;
 }
 
 void pbft_pace_committed(struct pbft_core *c, const struct pbft_batch *b)
 {
 	struct pbft_pace *p = &c->pace;
 
-	if (has_requests_to_time(c) && !pbft_within(c, p->checked_at, p->allowance / COMMIT_PART))
-		examine(c);
-	else
-		advance_clock(c);
+	examine_commit(c);
 	excuse_batch(c, b);
 	p->stall = 0;
 	p->active_at = c->now;
@@ -409,7 +453,7 @@ u64 pbft_pace_due(const struct pbft_core *c)
 	if (!has_requests_to_time(c))
 		return at;
 	/* The longer nothing commits, the less precision is needed. */
-	since = list_first_entry(&c->waiting, struct pbft_client, wait_node)->wait_since;
+	since = pbft_oldest_waiting(c)->wait_since;
 	pause = c->now - max(since, p->active_at);
 	pause = max(pause, p->allowance) / PRECISION;
 	/* advance_clock() ignores what exceeds t_resend, so leave room for a late timer. */

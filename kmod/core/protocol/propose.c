@@ -288,6 +288,15 @@ static bool gathers(const struct pbft_core *c)
 }
 
 /*
+ * Is the next batch to be an empty one? If only we have asked for it, leave the window's last
+ * interval to the clients. The backups accuse a proposer that does not (state/disks.c).
+ */
+static bool pads(const struct pbft_core *c)
+{
+	return c->next_seq <= min(c->pad_until, max(c->disks.asked_until, c->h + c->cfg.k));
+}
+
+/*
  * Propose while fewer batches are in flight than the pipeline allows. Requests that arrive
  * meanwhile accumulate, so batches grow with the load and no timer is needed. If a batch is in
  * flight and the host has more input ready (pbft_burst_begin()), we also wait until that input is
@@ -303,7 +312,7 @@ void pbft_propose(struct pbft_core *c)
 			if (c->burst_waits || gathers(c) ||
 			    pbft_within(c, c->last_pp, pbft_batch_gap(c)) || !propose_one(c))
 				break;
-		} else if (c->next_seq <= c->pad_until) {
+		} else if (pads(c)) {
 			if (!pbft_propose_null(c))
 				break;
 		} else {

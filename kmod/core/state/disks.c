@@ -5,7 +5,8 @@
  * it for that, and for stalls that they share.
  *
  * Every excuse is credit on the clock of protocol/pace.c. So it ends at most one base timeout after
- * its cause, and does not cover passing a client over.
+ * its cause, and does not cover passing a client over. A checkpoint is no excuse for a proposer
+ * that is silent, or that has caused it by empty batches which no other replica has asked for.
  */
 #include "core/internal.h"
 
@@ -17,6 +18,7 @@
 #define WAIT_PART	4	/* clients may wait T / 4: at the window's end, or for one batch */
 #define MARGIN_PART	2	/* a checkpoint may take longer than expected by a half */
 #define DECAY_PART	8	/* a quick checkpoint lowers the expected time by an eighth */
+#define SHARED_STALL	3	/* a checkpoint on its disk may stall the proposer for 3 T */
 
 static void excuse(struct pbft_core *c, u64 ns)
 {
@@ -62,14 +64,41 @@ u64 pbft_batch_gap(const struct pbft_core *c)
 	return min((spread - wait) / c->cfg.k, wait);
 }
 
-void pbft_disks_committed(struct pbft_core *c)
+/* Heartbeats are empty too, but they come no faster than the setting allows. */
+static void count_padding(struct pbft_core *c, bool empty)
+{
+	struct pbft_disks *d = &c->disks;
+
+	d->unasked += empty && c->last_committed > d->asked_until && !pbft_proposes(c) &&
+		      pbft_within(c, c->commit_progress, c->cfg.t_heartbeat / 2);
+	if (c->last_committed % c->cfg.k)
+		return;
+	d->padded = d->unasked > c->cfg.k / 2;
+	d->unasked = 0;
+}
+
+/*
+ * Silence counts only up to our last examination of the proposer, because we may have been stalled
+ * ourselves since. An idle replica sends STATUS in every eighth interval, and one may be lost.
+ */
+bool pbft_proposer_is_silent(const struct pbft_core *c)
+{
+	const u64 most = max(SHARED_STALL * c->cfg.t_base, 16 * c->cfg.t_status);
+
+	return !pbft_proposes(c) && c->pace.checked_at > c->peers[c->proposer].heard + most;
+}
+
+void pbft_disks_committed(struct pbft_core *c, bool empty)
 {
 	u64 gap;
 
+	if (unlikely(empty || c->disks.unasked || c->disks.padded))
+		count_padding(c, empty);
 	if (c->last_committed == c->h + c->cfg.k)
 		c->disks.due_since = c->now;
 	gap = pbft_batch_gap(c);
-	if (gap)
+	/* An empty batch is followed by a gap too, but it has no place while a request waits. */
+	if (gap && (!empty || list_empty(&c->waiting)))
 		excuse(c, 2 * gap);
 }
 
@@ -108,15 +137,30 @@ void pbft_snapshot_taken(struct pbft_core *c, u64 seq)
 	pbft_trigger(c, PBFT_TRIGGER_COMMITTED);
 }
 
+/* A proposer that waits for its checkpoint stops after an interval, and goes on answering. */
+static bool may_be_held(const struct pbft_core *c)
+{
+	return c->last_committed % c->cfg.k == 0 &&
+	       (pbft_proposes(c) || pbft_within(c, c->peers[c->proposer].heard, c->cfg.t_base));
+}
+
+/* Anywhere else, it can only be stalled by a disk that its checkpoint keeps busy. */
+static bool may_be_stalled(const struct pbft_core *c)
+{
+	const struct pbft_client *cl = pbft_oldest_waiting(c);
+
+	return !cl || c->pace.checked_at <= cl->wait_since + SHARED_STALL * c->cfg.t_base;
+}
+
 void pbft_disks_tick(struct pbft_core *c)
 {
-	if (pbft_within(c, c->disks.own_since, c->cfg.t_max))
-		stalled(c, c->now - c->disks.own_since);
-	/* A proposer that waits for a disk stops at a checkpoint, and goes on answering. */
-	if (c->last_committed % c->cfg.k ||
-	    !(pbft_proposes(c) || pbft_within(c, c->peers[c->proposer].heard, c->cfg.t_base)))
+	if (c->disks.padded || pbft_proposer_is_silent(c))
 		return;
-	if (c->last_committed >= c->h + 2 * c->cfg.k && pbft_within(c, c->commit_progress, c->cfg.t_max))
+	if (pbft_within(c, c->disks.own_since, c->cfg.t_max) && (may_be_held(c) || may_be_stalled(c)))
+		stalled(c, c->now - c->disks.own_since);
+	if (!may_be_held(c))
+		return;
+	if (pbft_two_are_unstable(c) && pbft_within(c, c->commit_progress, c->cfg.t_max))
 		stalled(c, c->now - c->commit_progress);
 	if (c->now < c->disks.slower_until)
 		stalled(c, c->disks.slower_until - c->now);

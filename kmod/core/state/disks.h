@@ -11,6 +11,10 @@ struct pbft_disks {
 	u64 own_since;		/* since when our application works on a checkpoint, or 0 */
 	u64 held_from;		/* meanwhile, the first batch that must wait for it */
 	u64 slower_until;	/* when a disk of half the speed has written our last checkpoint */
+	/* A replica other than the proposer has asked for empty batches up to this one. */
+	u64 asked_until;
+	u32 unasked;		/* the proposer's own empty batches in the present interval */
+	bool padded;		/* most of the last complete interval consists of those */
 };
 
 /* A replica neither proposes nor executes more than two intervals beyond its last checkpoint. */
@@ -22,8 +26,11 @@ static inline bool pbft_disks_hold(const struct pbft_disks *d, u64 seq)
 /* The proposer leaves this time between two batches. It is 0 unless checkpoints are slow. */
 u64 pbft_batch_gap(const struct pbft_core *c);
 
+/* Is the proposer silent for longer than any disk excuses? */
+bool pbft_proposer_is_silent(const struct pbft_core *c);
+
 /* Call these when c->last_committed has risen, and just before c->h rises. */
-void pbft_disks_committed(struct pbft_core *c);
+void pbft_disks_committed(struct pbft_core *c, bool empty);
 void pbft_disks_stable(struct pbft_core *c);
 /* Ask the application for checkpoint @seq, and note that it has reported one. */
 void pbft_snapshot_ask(struct pbft_core *c, u64 seq);

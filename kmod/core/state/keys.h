@@ -65,6 +65,7 @@ struct pbft_client *pbft_schedule_next(struct pbft_core *c);
 /* A request of @key has been picked for batch c->next_seq. */
 void pbft_schedule_picked(struct pbft_core *c, struct pbft_client_key *key);
 void pbft_schedule_committed(struct pbft_core *c, const struct pbft_batch *b);
+void pbft_schedule_padded(struct pbft_core *c);
 /* Learn the keys' costs from the @results of batch @b, which may be NULL. */
 void pbft_schedule_executed(struct pbft_core *c, const struct pbft_batch *b,
 			    const struct pbft_result *results);

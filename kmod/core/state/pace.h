@@ -52,7 +52,7 @@ struct pbft_pace {
 	u64 allowance;		/* 0: no round trips are known yet */
 	u8 reply_flags;		/* the expected latency for clients: pbft_expected_encode() */
 	u64 flush;		/* the duration of our own journal's flushes */
-	u64 active_at;		/* when requests last committed */
+	u64 active_at;		/* when requests last committed, or the proposer was suspect */
 	u64 pinged_at, pinged_before;	/* when we sent our last two queries */
 
 	/* Time that counts against the proposer. It does not advance while there is an excuse. */

@@ -154,6 +154,12 @@ void pbft_schedule_committed(struct pbft_core *c, const struct pbft_batch *b)
 	c->schedule.round += repeats;
 }
 
+/* A proposer sends an empty batch only if no key is ready, so that ends a round. */
+void pbft_schedule_padded(struct pbft_core *c)
+{
+	c->schedule.round++;
+}
+
 void pbft_schedule_executed(struct pbft_core *c, const struct pbft_batch *b,
 			    const struct pbft_result *results)
 {
