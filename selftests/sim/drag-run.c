@@ -217,6 +217,8 @@ static void steer(struct sim *sim, struct pbft_core *c)
 		c->pad_until = U64_MAX;
 	} else if (set.padding == DRAG_TO_CHECKPOINT) {
 		c->pad_until = c->h + c->cfg.k;
+		c->disks.own_since = sim->now;
+		c->disks.held_from = c->pad_until + 1;
 	} else if (set.padding == DRAG_DRIP && sim->now >= run.dripped_at + SEC / 4) {
 		c->pad_until = c->next_seq;
 		run.dripped_at = sim->now;

@@ -39,7 +39,7 @@ enum drag_padding {
 	DRAG_NO_PADDING,
 	DRAG_FILL,		/* as many as the window takes */
 	DRAG_DRIP,		/* four a second */
-	DRAG_TO_CHECKPOINT,	/* up to a checkpoint, if no other is being written */
+	DRAG_TO_CHECKPOINT,	/* up to a checkpoint, and then it idles until that is stable */
 };
 
 /* The first six clients share a key, and the other two have their own. */

@@ -102,7 +102,7 @@ static const struct excuse_case {
 	{ "checkpoint: serves just in time",
 	  { .commit = BACKUPS(SEC / 2), PADS(DRAG_FILL, 700 * MS) }, 4 * SEC },
 	{ "checkpoint: idles during each",
-	  { .commit = BACKUPS(SEC), PADS(DRAG_TO_CHECKPOINT, 700 * MS) }, 4 * SEC },
+	  { .commit = BACKUPS(SEC), PADS(DRAG_TO_CHECKPOINT, 1), ONE_CLIENT }, 4 * SEC },
 	{ "checkpoint: answers, but orders nothing",
 	  { .commit = BACKUPS(30 * SEC), .fault = DRAG_PROPOSALS, .delay = NEVER, .hurries = true,
 	    .condition = writes_checkpoint, ONE_CLIENT, .begins_at = MS }, 5 * SEC },
