@@ -95,7 +95,7 @@ class Check:
         """Run a script on which all tests depend, and return whether it has succeeded."""
         arguments = list(dict.fromkeys(" ".join(words).split()))
         for run in self.runner.run([Test(name, [script, *arguments], tap=False)] * bool(arguments)):
-            self.report.ran(run, judge(run))
+            self.report.ran(run, judge(run), name)
         return not self.report.total.failed and not self.runner.interrupted
 
     def is_cached(self, test: Test, key: str) -> bool:
@@ -135,7 +135,7 @@ class Check:
             result = judge(run)
             if not result.failed and json.loads(memory.recall(key) or "{}").get("failed"):
                 result.retries.append("passed only when repeated; it has failed with these inputs")
-            self.report.ran(run, result)
+            self.report.ran(run, result, step.name)
             # If a file was edited meanwhile, the test may have seen either version.
             if not self.runner.interrupted and key == key_of(step, test):
                 memory.remember(key, json.dumps(dataclasses.asdict(result)))

@@ -63,7 +63,7 @@ class Report:
         self.times = times
         with times.open("a", encoding="utf-8") as text:
             heading = time.strftime("# %F %T")
-            print(f"{heading:40} {'wall, s':>9} {'processor, s':>13}", file=text)
+            print(f"{heading:40} {'wall, s':>9} {'processor, s':>13}  step", file=text)
 
     def _count(self, name: str, result: Result, remark: str) -> None:
         self.total.passed += result.passed
@@ -78,10 +78,10 @@ class Report:
     def cached(self, name: str, result: Result) -> None:
         self._count(name, result, "cached")
 
-    def ran(self, run: Run, result: Result) -> None:
+    def ran(self, run: Run, result: Result, step: str) -> None:
         self.runs.append(run)
         with self.times.open("a", encoding="utf-8") as times:
-            print(f"{run.test.name:40} {run.wall:9.1f} {run.cpu:13.1f}", file=times)
+            print(f"{run.test.name:40} {run.wall:9.1f} {run.cpu:13.1f}  {step}", file=times)
         lines = lines_of(run)
         last = "" if run.test.tap or not lines else ": " + lines[-1]
         self._count(run.test.name, result,

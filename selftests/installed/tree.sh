@@ -6,6 +6,7 @@
 . "$(dirname "$0")/lib.sh"
 
 insmod_uninstalled || bail "insmod fails"
+mkfifo /tmp/results
 # shellcheck disable=SC2046 # two words a test
 PBFT_MODULE=/root/pbft.ko ./run_kselftest.sh -o 3600 $(printf -- '-t pbft:%s.sh ' "$@") 2>&1 |
 	while IFS= read -r line; do
@@ -15,8 +16,9 @@ PBFT_MODULE=/root/pbft.ko ./run_kselftest.sh -o 3600 $(printf -- '-t pbft:%s.sh 
 		'ok '* | 'not ok '*) echo "${line%% selftests:*} - ${line#*pbft: }" ;;
 		*) printf '%s\n' "$line" ;;
 		esac
-	done >/tmp/out
-relay_tap </tmp/out
+	done | tee /tmp/out >/tmp/results &
+relay_tap </tmp/results
+wait
 
 check_is "the runner has judged each test" "$(grep -c '^\(not \)\?ok [0-9]* - \w*\.sh\($\| # \)' /tmp/out)" $#
 # Debian's kernel has neither fault injection nor KCOV.
