@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* State transfer by changes: a lagging store must fetch and read only what it has missed. */
 #include <errno.h>
+#include <sys/stat.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -332,6 +333,44 @@ static void test_forged(void)
 	pbft_patches_free(st);
 }
 
+/* A replica that cannot catch up extends the same patch round after round. */
+static void test_rounds(void)
+{
+	static u8 value[16 << 10];
+	const struct pbft_store_view *view = &st->snapshots[st->n_snapshots - 1]->view;
+	struct buf changes = { 0 };
+	struct pbft_tree_node want;
+	struct pbft_summed sum;
+	MDB_val key, old;
+	struct stat file;
+	int err;
+
+	add_unchanged(&changes, 0);
+	err = verdict(&changes, changes.len);
+	sum = st->patches->page[0].sum;
+	key = (MDB_val){ le16_to_cpu(((struct pbft_undo_rec *)changes.data)->klen),
+			 ((struct pbft_undo_rec *)changes.data)->key };
+	pbft_store_view_get(st, view, st->kv, key.mv_data, key.mv_size, &old);
+	for (u32 round = 1; round <= 50 && !err; round++) {
+		struct buf change = { 0 };
+
+		pbft_summed_change(&sum, &st->sum.expander, 0, key.mv_data, key.mv_size, old.mv_data,
+				   old.mv_size, true);
+		value[0] = round;
+		old = (MDB_val){ sizeof(value), value };
+		pbft_summed_change(&sum, &st->sum.expander, 0, key.mv_data, key.mv_size, value,
+				   sizeof(value), false);
+		pbft_summed_node(&sum, 0, &want);
+		pbft_changes_add(st, &change, PBFT_TABLE_KV, &key, &old);
+		err = pbft_patch_add(st, 0, st->head.seq + round, &want, change.data, change.len);
+		buf_free(&change);
+	}
+	ok(!err && !fstat(st->stage_fd, &file) && 512 * file.st_blocks < file.st_size / 2,
+	   "the earlier copies of a patch give up their space");
+	buf_free(&changes);
+	pbft_store_unstage(st);
+}
+
 int main(void)
 {
 	test_begin();
@@ -343,6 +382,7 @@ int main(void)
 	checkpoint(src);
 	checkpoint(st);
 	test_forged();
+	test_rounds();
 	test_lagging();
 	test_between_checkpoints();
 	test_peers();

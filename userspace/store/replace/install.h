@@ -24,6 +24,8 @@ struct pbft_install {
 /* Append the node->size bytes of a page, or of a patch, to the file of stage.c, at *@off. */
 int pbft_stage_append(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
 		      const void *data, u64 *off);
+/* Give back the space of a page or patch in that file, because a later version has replaced it. */
+void pbft_stage_release(struct pbft_store *st, u64 off, u64 len);
 /* At startup, find the pages in that file. Unless an installation @resumes, they must be for st->head. */
 int pbft_stage_load(struct pbft_store *st, bool resumes);
 /* These forget one staged page, or all and the patches, but leave the file. */

@@ -46,15 +46,23 @@ static const struct pbft_patch *patch_of(const struct pbft_store *st, u32 page)
 	       p : NULL;
 }
 
+static void replace(struct pbft_store *st, u32 page, const struct pbft_patch *new)
+{
+	struct pbft_patch *p = &st->patches->page[page];
+
+	pbft_stage_release(st, p->off, p->len);
+	*p = *new;
+}
+
 int pbft_patch_staged(struct pbft_store *st, u32 page, u64 seq, const struct pbft_summed *sum)
 {
 	const struct pbft_tree_node *node = &st->stage_node[page];
 	const int err = pbft_patches_prepare(st);
 
 	if (!err)
-		st->patches->page[page] = (struct pbft_patch){
+		replace(st, page, &(struct pbft_patch){
 			.base = PBFT_PATCH_STAGED, .from = *node, .to = *node, .seq = seq, .sum = *sum,
-		};
+		});
 	return err;
 }
 
@@ -268,7 +276,7 @@ int pbft_patch_add(struct pbft_store *st, u32 page, u64 seq, const struct pbft_t
 	}
 	err = err ?: pbft_tree_node_eq(&u.patch.to, want) ? save(st, &u.patch, &u.merged) : -EBADMSG;
 	if (!err)
-		st->patches->page[page] = u.patch;
+		replace(st, page, &u.patch);
 	buf_free(&earlier);
 	buf_free(&u.merged);
 	return err;

@@ -97,6 +97,13 @@ int pbft_stage_append(struct pbft_store *st, u32 page, const struct pbft_tree_no
 	return 0;
 }
 
+/* This may fail, and then only costs space. The record's header stays, so the file remains readable. */
+void pbft_stage_release(struct pbft_store *st, u64 off, u64 len)
+{
+	if (len)
+		fallocate(st->stage_fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, off, len);
+}
+
 int pbft_store_stage(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
 		     const void *data)
 {
@@ -105,10 +112,9 @@ int pbft_store_stage(struct pbft_store *st, u32 page, const struct pbft_tree_nod
 
 	if (err)
 		return err;
-	/* These may fail. One frees the page's earlier version, and one spreads the writing. */
 	if (st->staged[page])
-		fallocate(st->stage_fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-			  st->stage_off[page], st->stage_node[page].size);
+		pbft_stage_release(st, st->stage_off[page], st->stage_node[page].size);
+	/* This spreads the writing, and may fail. */
 	sync_file_range(st->stage_fd, off, node->size, SYNC_FILE_RANGE_WRITE);
 	return map_page(st, page, node, off);
 }
