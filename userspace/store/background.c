@@ -91,6 +91,7 @@ static void copy_from_writer(struct pbft_store *st, const struct pbft_store *w)
 	st->tree = w->tree;
 	st->undo = w->undo;
 	st->written = w->written;
+	st->reclaimed = w->reclaimed;
 	st->sums = w->sums;
 	st->summed = w->summed;
 	st->prepared = w->prepared;

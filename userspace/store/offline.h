@@ -53,6 +53,11 @@ struct pbft_mapping {
  * read.
  */
 int pbft_store_unmap_pages(struct pbft_store *st, struct pbft_mapping *map);
+/*
+ * Replace the file of @st, which is open for writing, by a compact copy. Return 0, or -errno with
+ * st->err; -ENOSPC means that the disk has no room for the copy. The caller then closes @st.
+ */
+int pbft_store_rewrite(struct pbft_store *st);
 /* Evict the database from the page cache where possible, so that later reads hit the disk. */
 void pbft_store_drop_cache(struct pbft_store *st);
 

@@ -208,6 +208,7 @@ struct pbft_store {
 	MDB_txn *reader;		/* used for reads while @txn is NULL; may be NULL */
 	struct pbft_background *background;	/* the commit thread; NULL until first used */
 	u64 committed;			/* the last batch that we have begun to commit to disk */
+	size_t reclaimed;		/* pbft_store_reclaim_now() has come to this transaction */
 	int lock_fd;
 	struct pbft_store_opts opts;
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */

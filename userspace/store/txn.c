@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "cache.h"
+#include "space.h"
 #include "sums.h"
 
 int pbft_store_error(struct pbft_store *st, int rc, const char *fmt, ...)
@@ -88,6 +89,7 @@ static int begin_txn(struct pbft_store *st, bool read_only, MDB_txn **txn)
 		return 0;
 	if (read_only)
 		return pbft_store_begin_read(st, txn, "begin a transaction");
+	pbft_store_make_room(st, 0);
 	rc = mdb_txn_begin(st->env, NULL, 0, txn);
 	return rc ? pbft_store_fail(st, "begin a transaction", rc) : 0;
 }

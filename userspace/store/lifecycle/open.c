@@ -13,11 +13,14 @@
 #include "store/cache.h"
 #include "store/offline.h"
 #include "store/replace/install.h"
+#include "store/space.h"
 #include "store/sums.h"
 
 /* open_env() maps eight times --map-size of address space, plus SPACE_MORE bytes. */
 #define SPACE_MORE	((size_t)64 << 30)
 #define SPACE_MAX	((size_t)1 << 46)
+/* Disk space for the first commit, and for the small files that a daemon writes at its start. */
+#define START_ROOM	(1u << 20)
 
 void pbft_boot_id(char out[40])
 {
@@ -318,7 +321,8 @@ static int probe_dir(struct pbft_store *st)
 	return st->opts.read_only ? pbft_store_refuse(st, -EINVAL, "there is no database") : 0;
 }
 
-static int open_parts(struct pbft_store *st)
+/* If @was_full, an attempt has just failed for lack of space, which a quota does not let us foresee. */
+static int open_parts(struct pbft_store *st, bool was_full)
 {
 	int exists = probe_dir(st), err;
 
@@ -335,7 +339,10 @@ static int open_parts(struct pbft_store *st)
 				return err;
 		}
 	}
-	err = pbft_store_prealloc_lock(st) ?: open_env(st) ?: load(st);
+	err = pbft_store_prealloc_lock(st) ?: open_env(st);
+	if (!err && exists)
+		pbft_store_make_room(st, was_full ? U64_MAX / 2 : START_ROOM);
+	err = err ?: load(st);
 	if (err || exists)
 		return err;
 	return pbft_store_sync_dirs(st);
@@ -367,7 +374,7 @@ static void free_store(struct pbft_store *st)
 	free(st);
 }
 
-int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
+static int try_open(struct pbft_store **out, const struct pbft_store_opts *opts, bool was_full,
 		    char *err, size_t errlen)
 {
 	struct pbft_store *st = calloc(1, sizeof(*st));
@@ -384,7 +391,7 @@ int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 	if (!st->opts.map_size)
 		st->opts.map_size = PBFT_STORE_MAP_DEFAULT;
 	st->limit = st->opts.map_size;
-	rc = pbft_store_explain(st, open_parts(st));
+	rc = pbft_store_explain(st, open_parts(st, was_full));
 	if (rc) {
 		snprintf(err, errlen, "%s", st->err);
 		free_store(st);
@@ -392,6 +399,14 @@ int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 	}
 	*out = st;
 	return 0;
+}
+
+int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
+		    char *err, size_t errlen)
+{
+	const int rc = try_open(out, opts, false, err, errlen);
+
+	return rc == -ENOSPC ? try_open(out, opts, true, err, errlen) : rc;
 }
 
 void pbft_store_close(struct pbft_store *st)

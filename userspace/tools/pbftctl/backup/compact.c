@@ -7,9 +7,15 @@
 
 #include "database.h"
 #include "store/offline.h"
-#include "store/files/reclaim.h"
+#include "store/space.h"
 
 #define POLL_MS		50
+/*
+ * The space of a deleted value is free after so many checkpoints in the daemons of all releases.
+ * The value first stays in the last two checkpoints, and then in the undo log. The pages of that log
+ * become free another two checkpoints later.
+ */
+#define CHECKPOINTS	6
 /*
  * How long to wait for one checkpoint. The wait needs a limit, because a cluster without a quorum
  * takes no checkpoints.
@@ -37,8 +43,14 @@ static int rewrite(struct database *db)
 	pbft_store_close(st);
 	if (rc || pbft_store_open(&st, &opts, err, sizeof(err)))
 		return rc ?: failed(db->cmd, "%s", err);
-	if (pbft_store_rewrite(st))
-		rc = failed(db->cmd, "%s", st->err);
+	rc = pbft_store_rewrite(st);
+	if (rc == -ENOSPC && !pbft_store_reclaim_now(st)) {
+		print_warning("the disk has no room for a shorter copy, so the file has only given up its free pages");
+		rc = 0;
+	} else if (rc) {
+		rc = failed(db->cmd, "%s", rc == -ENOSPC ? "the disk has no room for a shorter copy, and the file system cannot punch holes" :
+						       st->err);
+	}
 	pbft_store_close(st);
 	return rc;
 }
@@ -68,7 +80,7 @@ static int ask_daemon(struct database *db, int dir, u64 deadline)
 	struct stat sb;
 	int fd, rc = 0;
 
-	for (u32 i = 0; !rc && i < PBFT_RECLAIM_CHECKPOINTS; i++)
+	for (u32 i = 0; !rc && i < CHECKPOINTS; i++)
 		rc = await_checkpoint(db, min(until, now_ns() + CHECKPOINT_NS));
 	if (rc == EXIT_TIMEOUT)
 		print_warning("timed out waiting for a checkpoint; recently deleted values may keep their space until the next compaction");
