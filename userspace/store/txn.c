@@ -24,9 +24,10 @@ int pbft_store_fail(struct pbft_store *st, const char *what, int rc)
 	if (rc == MDB_MAP_FULL)
 		return pbft_store_error(st, -ENOSPC, "%s: cannot map %zu bytes of address space for the database: is there a limit (ulimit -v)?",
 					st->opts.dir, st->opts.space);
-	/* A key of an impossible length can only have come from a damaged record. */
-	if (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND || rc == MDB_BAD_VALSIZE)
-		return pbft_store_damaged(st, mdb_strerror(rc));
+	if (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND)
+		return pbft_store_damaged(st, "its keys are out of order, or its B-tree is broken");
+	if (rc == MDB_BAD_VALSIZE)
+		return pbft_store_damaged(st, "a record names a key of an impossible length");
 	snprintf(st->err, sizeof(st->err), "%s: cannot %s: %s", st->opts.dir, what,
 		 mdb_strerror(rc));
 	return rc == ENOMEM ? -ENOMEM : rc == ENOSPC || rc == EDQUOT || rc == EFBIG ? -ENOSPC : -EIO;

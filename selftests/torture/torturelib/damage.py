@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""The action "damage": a voter's disk changes random bits, and a record that a client may then use."""
+"""The action "damage": a voter's disk changes random bits, and a record that a client may use."""
 import random
 import re
 import subprocess
