@@ -73,17 +73,23 @@ static int file_io_read(void *disk, u64 off, void *buf, u32 len)
 	return transfer(disk, false, off, buf, len);
 }
 
-static int file_io_write(void *disk, u64 off, const void *buf, u32 len)
-{
-	return transfer(disk, true, off, (void *)buf, len);
-}
-
 static void notify_monitor(struct pbft_instance *inst,
 			   void (*what)(struct pbft_monitor *w, u64 now))
 {
 	spin_lock_bh(&inst->lock);
 	what(inst->monitor, ktime_get_ns());
 	spin_unlock_bh(&inst->lock);
+}
+
+static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
+{
+	struct pbft_disk *disk = arg;
+	int err;
+
+	notify_monitor(disk->inst, pbft_monitor_write_begin);
+	err = transfer(disk, true, off, (void *)buf, len);
+	notify_monitor(disk->inst, pbft_monitor_write_end);
+	return err;
 }
 
 static int file_io_sync(void *arg)

@@ -62,10 +62,49 @@ static bool phase_over(const struct pbft_monitor *w, const struct pbft_core *c)
 	return false;
 }
 
+static u64 median(u64 a, u64 b, u64 c)
+{
+	u64 low = min(a, b), high = max(a, b);
+
+	high = min(high, c);
+	return max(low, high);
+}
+
+static void remember(u64 last[3], u64 ns)
+{
+	last[2] = last[1];
+	last[1] = last[0];
+	last[0] = ns;
+}
+
+static void time_checkpoint(struct pbft_monitor *w, const struct pbft_core *c, u64 now)
+{
+	const u64 began = c->disks.own_since;
+
+	if (began == w->checkpoint_at)
+		return;
+	if (w->checkpoint_at)
+		remember(w->checkpoint, now - min(now, w->checkpoint_at));
+	w->checkpoint_at = began;
+	w->checkpoint_unstable_at = began;
+}
+
+/*
+ * A large checkpoint or a slow disk may take long, so a checkpoint is due only when it has become
+ * stable without us, and has taken twice as long as ours usually do.
+ */
+u64 pbft_monitor_checkpoint_due(const struct pbft_monitor *w)
+{
+	const u64 usual = median(w->checkpoint[0], w->checkpoint[1], w->checkpoint[2]);
+
+	return w->checkpoint_at ? max(w->checkpoint_unstable_at, w->checkpoint_at + 2 * usual) : 0;
+}
+
 void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *c)
 {
 	u64 now;
 
+	time_checkpoint(w, c, c->now);
 	if (w->phase == PBFT_PHASE_FLUSH && c->max_seen != w->seq)
 		start_timing(w, c);
 	while (phase_over(w, c)) {
@@ -100,6 +139,11 @@ void pbft_monitor_sample(struct pbft_monitor *w, const struct pbft_core *c, u64 
 		w->executed_at = now;
 	if (!c->bound)
 		w->usage_at = 0;
+	time_checkpoint(w, c, now);
+	/* If too many disks have stalled, it never becomes stable, so wait at most TimeoutMax. */
+	if (c->fetching || (!pbft_disks_hold(&c->disks, c->h + c->cfg.k + 1) &&
+			    now < w->checkpoint_at + c->cfg.t_max))
+		w->checkpoint_unstable_at = now;
 	w->votes = votes;
 	w->committed = c->last_committed;
 	w->executed = c->executed.seq;
@@ -124,20 +168,20 @@ void pbft_monitor_flush_begin(struct pbft_monitor *w, u64 now)
 
 void pbft_monitor_flush_end(struct pbft_monitor *w, u64 now)
 {
-	w->flush[2] = w->flush[1];
-	w->flush[1] = w->flush[0];
-	w->flush[0] = now - w->flush_at;
+	remember(w->flush, now - w->flush_at);
 	w->flush_longest = max(w->flush_longest, w->flush[0]);
 	w->flush_at = 0;
 	record_latency(&w->times[PBFT_PHASE_FLUSH], w->flush[0]);
 }
 
-static u64 median(u64 a, u64 b, u64 c)
+void pbft_monitor_write_begin(struct pbft_monitor *w, u64 now)
 {
-	u64 low = min(a, b), high = max(a, b);
+	w->write_at = now;
+}
 
-	high = min(high, c);
-	return max(low, high);
+void pbft_monitor_write_end(struct pbft_monitor *w, u64 now)
+{
+	w->write_at = 0;
 }
 
 static u64 flush_running(const struct pbft_monitor *w, u64 now)

@@ -68,6 +68,13 @@ struct pbft_monitor {
 	u64 committed, executed;
 	u64 votes_at, committed_at, executed_at;
 
+	/*
+	 * When the application began its unfinished checkpoint, or 0, and when we last saw that
+	 * the other replicas had not finished that checkpoint either.
+	 */
+	u64 checkpoint_at, checkpoint_unstable_at;
+	u64 checkpoint[3];	/* durations of the application's last three checkpoints */
+
 	/* The last client whose message we dropped; 0 once we accept a message from that client. */
 	u32 client;
 	u8 client_drop;
@@ -84,6 +91,7 @@ struct pbft_monitor {
 	 */
 	u32 phase;
 	u64 phase_at;
+	u64 write_at;		/* start of a journal write outside of a flush; 0: none */
 	u64 flush_at;		/* start of the journal flush in progress; 0: none */
 	u64 flush[3];		/* durations of the last three journal flushes */
 	u64 flush_longest;	/* of those that have ended since the last tick */
@@ -128,6 +136,11 @@ void pbft_monitor_event(struct pbft_monitor *w, u64 now, const struct pbft_out *
 void pbft_monitor_usage(struct pbft_monitor *w, u64 now, const struct pbft_nl_usage *usage);
 void pbft_monitor_flush_begin(struct pbft_monitor *w, u64 now);
 void pbft_monitor_flush_end(struct pbft_monitor *w, u64 now);
+/* A host whose flushes do not include the writes reports these, because they can hang too. */
+void pbft_monitor_write_begin(struct pbft_monitor *w, u64 now);
+void pbft_monitor_write_end(struct pbft_monitor *w, u64 now);
+/* Return when the application's unfinished checkpoint is due, or 0 if there is none. */
+u64 pbft_monitor_checkpoint_due(const struct pbft_monitor *w);
 /* How long a flush of the journal takes. A single slow one is ignored. */
 u64 pbft_monitor_flush_time(const struct pbft_monitor *w, u64 now);
 /* Tell @core how long the flushes take. Call this before pbft_tick(). */

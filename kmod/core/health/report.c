@@ -120,15 +120,17 @@ static u16 flags_of(const struct pbft_monitor *w, const struct pbft_core *c)
 }
 
 /*
- * Return for how long the application has been unresponsive. We expect two things from it: the
- * results of each committed batch, and, after its first storage usage report, a new report every
- * PBFT_USAGE_INTERVAL.
+ * Return for how long the application has been unresponsive. We expect three things from it: the
+ * results of each committed batch, each checkpoint, and, after its first storage usage report, a
+ * new report every PBFT_USAGE_INTERVAL.
  */
 static u64 app_overdue(const struct pbft_monitor *w, u64 now)
 {
 	u64 usage_late = w->usage_at ? age(now, w->usage_at + PBFT_USAGE_INTERVAL) : 0;
+	u64 checkpoint_late = age(now, pbft_monitor_checkpoint_due(w));
+	u64 late = max(usage_late, checkpoint_late);
 
-	return max(usage_late, age(now, w->executed_at));
+	return max(late, age(now, w->executed_at));
 }
 
 static void put_replacement(struct pbft_report *m, const struct pbft_replacement *r, u64 now)
@@ -152,7 +154,7 @@ static void write_report(struct pbft_report *m, u32 len, struct pbft_monitor *w,
 	m->since_commit = cpu_to_le64(age(now, w->committed_at));
 	m->waits = cpu_to_le64(app_overdue(w, now));
 	m->flush = cpu_to_le64(pbft_monitor_flush_time(w, now));
-	m->flushing = cpu_to_le64(age(now, w->flush_at));
+	m->flushing = cpu_to_le64(age(now, w->flush_at ?: w->write_at));
 	m->h = cpu_to_le64(c->h);
 	m->committed = cpu_to_le64(c->last_committed);
 	m->executed = cpu_to_le64(c->executed.seq);

@@ -268,6 +268,76 @@ static void test_times(void)
 	end();
 }
 
+/* Execute the two batches up to checkpoint @seq, which the application then works on. */
+static void reach_checkpoint(u64 seq)
+{
+	for (u64 i = seq - 1; i <= seq; i++) {
+		const struct peers_batch b = peers_one(i, i);
+
+		peers_commit(&p, 1, &b);
+		peers_execute(&p, i, 8);
+		peers_drain(&p);
+	}
+	step(0);
+}
+
+static void peers_finish(u64 seq)
+{
+	struct pbft_checkpoint m = {
+		.app = peers_digest('a'), .chain = p.applied.chain, .time = cpu_to_le64(p.applied.time),
+	};
+
+	pbft_monitor_sample(w, p.core, p.now);
+	pbft_checkpoint_digest(&m.digest, &p.id, seq, &m.app, &m.chain, p.applied.time);
+	for (u32 id = 1; id < PEERS_N; id++)
+		peers_send(&p, PBFT_CHECKPOINT, id, 0, seq, (u8 *)&m + sizeof(m.hdr),
+			   sizeof(m) - sizeof(m.hdr));
+}
+
+static void we_finish(u64 seq)
+{
+	const struct pbft_digest d = peers_digest('a');
+
+	pbft_checkpointed(p.core, p.now, seq, &d);
+	step(0);
+}
+
+static void test_stalled_disks(void)
+{
+	begin();
+	peers_enter(&p, 1, 0, 0);
+	reach_checkpoint(2);
+	step(5000);
+	ok(!OWN(waits), "a long checkpoint is not overdue while the others work on it too");
+	peers_finish(2);
+	step(4000);
+	ok(OWN(waits) == 4 * SECOND, "it is from the time when they have finished it");
+	we_finish(2);
+	ok(!OWN(waits), "that ends when it is written");
+	reach_checkpoint(4);
+	peers_finish(4);
+	step(5000);
+	we_finish(4);
+	reach_checkpoint(6);
+	peers_finish(6);
+	step(10000);
+	ok(!OWN(waits), "a disk that is always slow may take twice its usual time");
+	step(4000);
+	ok(OWN(waits) == 4 * SECOND, "but no longer");
+	we_finish(6);
+	reach_checkpoint(8);
+	step(59000);
+	ok(!OWN(waits), "a checkpoint that nobody finishes may take TimeoutMax");
+	step(5000);
+	ok(OWN(waits) >= 4 * SECOND, "it is overdue then");
+	pbft_monitor_write_begin(w, p.now);
+	step(4000);
+	ok(OWN(flushing) == 4 * SECOND, "a write to the journal that hangs counts as a flush");
+	pbft_monitor_write_end(w, p.now);
+	ok(!OWN(flushing), "until it ends");
+	end();
+}
+
 int main(void)
 {
 	const u8 key[32] = { 1 };
@@ -277,6 +347,7 @@ int main(void)
 	test_refused();
 	test_state();
 	test_times();
+	test_stalled_disks();
 	ok(pbft_key_checksum(1, key) != pbft_key_checksum(2, key),
 	   "the checksum of a key depends on its owner's id");
 	return done_testing();

@@ -98,8 +98,38 @@ static void test_behind(void)
 	ok(votes_count(), "it is ready when it has reached that checkpoint");
 }
 
+/* Is replica 0 ready if it reports these times? pbftctl cluster must agree. */
+static bool is_ready(u64 flush_ms, u64 flushing_ms, u64 waits_ms)
+{
+	static const struct pbft_cluster c = { .n_replicas = 4, .cfg = { .n = 4, .f = 1 } };
+	struct pbft_report *m = &s.seen[0].report;
+	struct pbft_health h;
+
+	all_well();
+	m->setting[PBFT_SET_TIMEOUT] = cpu_to_le64(5 * NSEC_PER_SEC);
+	m->flush = cpu_to_le64(flush_ms * NSEC_PER_MSEC);
+	m->flushing = cpu_to_le64(flushing_ms * NSEC_PER_MSEC);
+	m->waits = cpu_to_le64(waits_ms * NSEC_PER_MSEC);
+	pbft_health_summarize(&s, &c, &h);
+	ok(votes_count() == (h.member[0].state != PBFT_MEMBER_STUCK), "the cluster's table agrees");
+	return votes_count();
+}
+
+static void test_stalled(void)
+{
+	ok(is_ready(1, 2000, 2000), "a short pause leaves a replica ready");
+	ok(!is_ready(1, 4000, 0) && replica_reports("disk of its journal", NULL) &&
+	   client_reports("stalled at replica 0"), "a replica whose journal has stalled is not ready");
+	ok(!is_ready(1, 0, 4000) && replica_reports("disk of its database", NULL),
+	   "nor is one whose database has stalled");
+	ok(is_ready(4000, 4500, 0), "a disk that is always slow is ready");
+	ok(!is_ready(4000, 8000, 0), "but not when it stalls");
+	ok(!is_ready(9000, 0, 0), "nor when each of its votes comes long after Timeout");
+}
+
 int main(void)
 {
+	test_stalled();
 	test_behind();
 	test_own_file();
 	all_well();

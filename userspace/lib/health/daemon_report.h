@@ -43,6 +43,8 @@
 /* The service keeps a history, and neither Retain nor --retain is given. */
 #define PBFT_DF_NO_RETAIN	(1u << 19)
 #define PBFT_DF_EMPTY_ROLE	(1u << 20)	/* a client has a role that allows nothing */
+/* A commit of the database has lasted for more than PBFT_OVERDUE. */
+#define PBFT_DF_LONG_COMMIT	(1u << 21)
 /* The top byte is 0, or one more than the percentage of a state that the daemon has fetched. */
 #define PBFT_DF_FETCHED_SHIFT	24
 

@@ -244,7 +244,14 @@ static enum pbft_diagnosis_kind diagnose_stall(const struct pbft_health_query *s
 	}
 	if (!pbft_reports_flag(s, s->self, PBFT_RPF_VOTES))
 		return no_vote(s, start, text, size);
-	return clock_wrong(s, s->self, known, text) ? PBFT_DIAG_CLOCK : PBFT_DIAG_NONE;
+	if (clock_wrong(s, s->self, known, text))
+		return PBFT_DIAG_CLOCK;
+	if (!pbft_replica_has_stalled(s, s->self))
+		return PBFT_DIAG_NONE;
+	put_text(text, "does not take part: %s", pbft_journal_has_stalled(s, s->self) ?
+		 "the disk of its journal has stalled" :
+		 "the disk of its database, its service or its daemon has stalled");
+	return PBFT_DIAG_STALLED;
 }
 
 /* Return the peers that hear replica @id, and have done so in the later half of its silence here. */
@@ -301,7 +308,7 @@ static void print_cause(FILE *f, const char *what, u64 set, const char *advice)
 void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f)
 {
 	const u64 answered = pbft_health_answered(s);
-	u64 stopped = 0, mute = 0, unbound = 0, rejected = 0, old = 0;
+	u64 stopped = 0, mute = 0, unbound = 0, rejected = 0, stalled = 0, old = 0;
 	char text[PBFT_DIAG_LEN], name[32];
 	const u32 first = pbft_next_replica(answered, 0);
 
@@ -312,11 +319,14 @@ void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f)
 			unbound |= BIT_ULL(i);
 		else if (!pbft_reports_flag(s, i, PBFT_RPF_VOTES))
 			mute |= BIT_ULL(i);
+		else if (pbft_replica_has_stalled(s, i))
+			stalled |= BIT_ULL(i);
 		old |= !is_new(s, i);
 		rejected |= REPORTED(s, i, refused) & (U64_MAX >> (64 - s->n));
 	}
 	print_cause(f, "a fault has stopped", stopped, "read the log there");
 	print_cause(f, "no daemon serves", unbound, "start pbftd there");
+	print_cause(f, "a disk or the daemon has stalled at", stalled, "run pbftctl doctor there");
 	print_cause(f, "no vote comes from", mute,
 		    old ? "a replica that has lost its votes needs the others to recover" :
 		    "if this cluster has never run, stop all replicas, remove their journals, and " GENESIS);

@@ -22,6 +22,7 @@ enum pbft_diagnosis_kind {
 	/* The replica does not vote, because it has lost the record of its votes. */
 	PBFT_DIAG_NON_VOTING,
 	PBFT_DIAG_CLOCK,
+	PBFT_DIAG_STALLED,	/* see pbft_replica_has_stalled() */
 };
 
 /* Why the local replica makes no progress, for operators. Either string may be empty. */

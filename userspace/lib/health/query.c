@@ -78,6 +78,25 @@ bool pbft_health_progressing(const struct pbft_health_query *s, u32 id)
 	       REPORTED(s, id, setting[PBFT_SET_HEARTBEAT]) + PBFT_OVERDUE;
 }
 
+/* A slow disk may take its usual time, but no more than Timeout of that is allowed for. */
+bool pbft_journal_has_stalled(const struct pbft_health_query *s, u32 id)
+{
+	const u64 usual = REPORTED(s, id, flush);
+
+	return max_t(u64, REPORTED(s, id, flushing), usual) >
+	       min_t(u64, usual, REPORTED(s, id, setting[PBFT_SET_TIMEOUT])) + PBFT_OVERDUE;
+}
+
+bool pbft_daemon_has_stalled(const struct pbft_health_query *s, u32 id)
+{
+	return REPORTED(s, id, waits) > PBFT_OVERDUE;
+}
+
+bool pbft_replica_has_stalled(const struct pbft_health_query *s, u32 id)
+{
+	return pbft_journal_has_stalled(s, id) || pbft_daemon_has_stalled(s, id);
+}
+
 bool pbft_setting_may_differ(enum pbft_setting which)
 {
 	return which == PBFT_SET_CLIENTS || which > PBFT_SET_READ_ONLY;
@@ -209,7 +228,7 @@ static enum pbft_member_state state_by_itself(const struct pbft_health_query *s,
 		return PBFT_MEMBER_MUTE;
 	if (!pbft_reports_flag(s, id, PBFT_RPF_BOUND))
 		return PBFT_MEMBER_NO_DAEMON;
-	if (REPORTED(s, id, waits) > PBFT_OVERDUE || REPORTED(s, id, flushing) > PBFT_OVERDUE)
+	if (pbft_replica_has_stalled(s, id))
 		return PBFT_MEMBER_STUCK;
 	if (pbft_reports_flag(s, id, PBFT_RPF_FETCHING))
 		return PBFT_MEMBER_FETCHING;

@@ -105,6 +105,13 @@ u64 pbft_health_reporters(const struct pbft_health_query *s, size_t at, u32 id);
 u32 pbft_health_plurality(const struct pbft_health_query *s, size_t at);
 /* Has replica @id committed a batch recently? Even an idle cluster commits one per Heartbeat. */
 bool pbft_health_progressing(const struct pbft_health_query *s, u32 id);
+/*
+ * A replica whose journal has stalled sends no votes. One whose daemon or database has stalled
+ * sends no results or checkpoints. Both still answer queries, and learn what the others commit.
+ */
+bool pbft_journal_has_stalled(const struct pbft_health_query *s, u32 id);
+bool pbft_daemon_has_stalled(const struct pbft_health_query *s, u32 id);
+bool pbft_replica_has_stalled(const struct pbft_health_query *s, u32 id);
 /* Return true if replicas can work together although their values of setting @which differ. */
 bool pbft_setting_may_differ(enum pbft_setting which);
 /* Return the setting's key in the cluster file, or NULL for the numbers of replicas and clients. */

@@ -65,6 +65,8 @@ static const char *why_unready(struct pbft_backend *b, bool *undecided)
 		pbft_diagnosis(&s, &(struct pbft_start){ 0 }, &d);
 	if (!in || in->st.state != PBFT_STATE_UP)
 		why = "No replica runs here: the daemon starts, stands by, or waits for the others to join.\n";
+	else if (d.kind == PBFT_DIAG_STALLED)
+		why = "The disk of the replica's journal or database has stalled: pbftctl doctor names it.\n";
 	else if (!pbft_nl_is_synced(&in->st))
 		why = "The replica is catching up, or has other settings than its peers.\n";
 	else if (in->st.flags & (PBFT_F_MUTE | PBFT_F_ASKING))

@@ -73,7 +73,7 @@ static void report_silent(struct doctor *d, u32 id, const char *fmt, ...)
 	if (d->admins && h->weight_taking_part >= h->weight_quorum)
 		snprintf(replace, sizeof(replace), " " REPLACE, id);
 	finding(d, PROBLEM, "silent", id,
-		"Replica %u at %s %s.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.%s",
+		"Replica %u at %s %s.\nIt is down, unreachable, or hangs, as when its disk has stalled: read its log, and run pbftctl doctor there.%s",
 		id, address(d, id), how, replace);
 }
 

@@ -17,11 +17,12 @@ static void disk(struct doctor *d, u32 id)
 {
 	const u64 used = REPORTED(d->s, id, state_bytes), limit = REPORTED(d->s, id, state_limit);
 	const u64 left = REPORTED(d->s, id, disk_free);
+	const u64 flush = max_t(u64, REPORTED(d->s, id, flushing), REPORTED(d->s, id, flush));
 
-	if (REPORTED(d->s, id, flushing) > PBFT_OVERDUE)
+	if (pbft_journal_has_stalled(d->s, id))
 		finding(d, PROBLEM, "disk-hangs", id,
 			"The disk of replica %u hangs: a flush of its journal has lasted %s.\nRead the kernel's log there.",
-			id, duration_text(REPORTED(d->s, id, flushing)).s);
+			id, duration_text(flush).s);
 	else if (REPORTED(d->s, id, flush) > FLUSH_SLOW)
 		finding(d, WARNING, "disk-slow", id,
 			"The disk of replica %u is slow: a flush of its journal takes %s.\nGive the journal a faster disk, or one of its own.",
@@ -82,7 +83,12 @@ static bool daemon_of(struct doctor *d, u32 id)
 	else if (REPORTED(s, id, flushing) > NSEC_PER_SEC)
 		/* The replica is waiting for its journal's disk, so do not blame the daemon. */
 		return false;
-	else if (REPORTED(s, id, waits) > PBFT_OVERDUE)
+	else if (daemon_has(d, id, PBFT_DF_LONG_COMMIT) &&
+		 (pbft_daemon_has_stalled(s, id) || pbft_reports_flag(s, id, PBFT_RPF_FETCHING)))
+		finding(d, PROBLEM, "disk-hangs", id,
+			"The disk of replica %u hangs: a commit of its database does not end.\nRead the kernel's log there.",
+			id);
+	else if (pbft_daemon_has_stalled(s, id))
 		finding(d, PROBLEM, "daemon-stuck", id,
 			"The daemon of replica %u is stuck: it has not answered for %s.\nSee whether pbftd is stopped, or waits for its service or its disk; restart it.",
 			id, duration_text(REPORTED(s, id, waits)).s);
