@@ -17,14 +17,18 @@
 #define LOG_INTERVAL	(2 * NSEC_PER_SEC)
 /* After this time without a decision, we also ask whether our epoch has ended. */
 #define EPOCH_AFTER	(5 * NSEC_PER_SEC)
+/* A daemon that waits for its first start has executed nothing, so its files are dispensable. */
+#define IF_IT_WAITS	"Only if pbftctl doctor there also says that the new cluster waits, stop that daemon, move its files away, and join"
 
 struct first_start {
 	struct pbft_node_config *p;
 	struct pbft_activity_file *activity;
 	char nonce[PBFT_JOIN_NONCE_LEN];
 	struct pbft_join_lists lists;
-	struct pbft_cert_fetch ask_lists, ask_relay, ask_epoch;
+	struct pbft_cert_fetch ask_lists, ask_relay, ask_running, ask_epoch;
 	u32 turn;		/* the voter that was last asked for the lists that it relays */
+	u64 running;		/* the voters that have signed that they run their replicas */
+	u64 asked_running;	/* those of them that we have since asked for their relayed lists */
 	bool epoch_ended;
 	u64 began, log_at;
 	char logged[PBFT_ERR_MAX];
@@ -87,6 +91,17 @@ static int load_lists(struct first_start *f)
 	return rc;
 }
 
+/*
+ * A voter that has begun as new relays the lists that let us decide. So if a correct voter runs,
+ * and we still wait after its answer, then it has started after a loss of its lists, and will never
+ * confirm us.
+ */
+static bool runs_without_lists(const struct first_start *f)
+{
+	return pbft_has_honest(&f->lists.voters,
+			       f->asked_running & f->ask_relay.reached & ~f->ask_relay.open);
+}
+
 /* ---- saying what we wait for ----------------------------------------------------------- */
 
 /* Log the @reason for the wait if it is new, and give it to pbftctl doctor. */
@@ -116,6 +131,9 @@ static void explain(struct first_start *f, u64 awaited, u64 now)
 		foreign |= (u64)!f->lists.voter[id].fullest << id;
 		disputing |= (u64)!!pbft_join_lists_disputed(&f->lists, id) << id;
 	}
+	/* A replica that runs may have the cluster's data, so it is never at fault here. */
+	foreign &= ~f->running;
+	disputing &= ~f->running;
 	if (absent & unresolved)
 		waits(f, now, absent & unresolved, ", whose name does not resolve here",
 		      "Check DNS and /etc/hosts. A name stands for its IPv4 address; for IPv6, run pbftctl init again with names in brackets, as [NAME]:7000.");
@@ -124,12 +142,15 @@ static void explain(struct first_start *f, u64 awaited, u64 now)
 		      "Run pbftctl join on each such machine. If its daemon runs already, open its port for TCP and UDP in the firewall.");
 	else if (foreign)
 		waits(f, now, foreign, ", where a daemon answers that has not joined this cluster",
-		      "It has a bundle of another pbftctl init, or was started without join. Stop it, move its files away, and join with this cluster's bundle.");
+		      "It has a bundle of another pbftctl init, or was started without join. " IF_IT_WAITS " with this cluster's bundle. Otherwise keep its files, because they may hold a cluster's data.");
 	else if (disputing)
 		waits(f, now, disputing, ", whose list has a nonce that its owner has not signed",
-		      "That machine is faulty. Stop its daemon, move its files away, and join again with its bundle.");
+		      "That machine is faulty, or another one has joined twice. " IF_IT_WAITS " again with its bundle.");
+	else if (!(awaited & ~f->running))
+		waits(f, now, awaited, ", where a replica runs without a record of the first start",
+		      "Keep its files. Start the other voters, and open their ports for TCP: this machine recovers when more than f of them answer.");
 	else
-		waits(f, now, awaited, " to confirm all voters",
+		waits(f, now, awaited & ~f->running, " to confirm all voters",
 		      "If this lasts, a firewall blocks TCP from there: run pbftctl doctor on that machine.");
 }
 
@@ -144,6 +165,9 @@ static void ask(struct first_start *f, u64 awaited, u64 now)
 		f->turn = (f->turn + 1) % c->n_replicas;
 	while (f->turn == f->lists.self);
 	pbft_cert_fetch_from(&f->ask_lists, c, awaited, pbft_cert_id(c, PBFT_CERT_JOIN), now);
+	pbft_cert_fetch_from(&f->ask_running, c, BIT_ULL(f->turn) & ~f->running,
+			     pbft_cert_id(c, PBFT_REQUIREMENTS), now);
+	f->asked_running |= BIT_ULL(f->turn) & f->running & ~f->ask_relay.open;
 	pbft_cert_fetch_from(&f->ask_relay, c, BIT_ULL(f->turn),
 			     pbft_cert_id(c, PBFT_CERT_JOIN_RELAY), now);
 	if (now - f->began >= EPOCH_AFTER)
@@ -154,7 +178,13 @@ static void ask(struct first_start *f, u64 awaited, u64 now)
 static void receive(struct first_start *f, u64 now)
 {
 	struct pbft_cert *s;
+	u64 signers;
 
+	while ((s = pbft_cert_fetch_next(&f->ask_running, now))) {
+		if (!pbft_cert_signers(s, f->p->cluster, &signers))
+			f->running |= signers;
+		free(s);
+	}
 	while ((s = pbft_cert_fetch_next(&f->ask_lists, now) ?:
 		    pbft_cert_fetch_next(&f->ask_relay, now))) {
 		pbft_join_lists_receive(&f->lists, s);
@@ -174,7 +204,7 @@ static int decide(struct first_start *f, struct daemon *d)
 		const u64 now = now_ns(), awaited = pbft_join_lists_awaited(&f->lists);
 		const int rc = publish(f);
 
-		if (rc || !awaited || f->epoch_ended)
+		if (rc || !awaited || f->epoch_ended || runs_without_lists(f))
 			return rc;
 		if (now >= ask_at) {
 			if (ask_at)
@@ -225,9 +255,11 @@ int pbft_first_start(struct daemon *d, bool *genesis)
 	pbft_notify_ready();
 	pbft_notify("STATUS=Waits for the other machines to join");
 	rc = load_lists(&f) ?: decide(&f, d);
-	*genesis = !rc && !f.epoch_ended && !pbft_joined_before(&f.lists);
+	*genesis = !rc && !f.epoch_ended && !pbft_join_lists_awaited(&f.lists) &&
+		   !pbft_joined_before(&f.lists);
 	pbft_cert_fetch_end(&f.ask_lists);
 	pbft_cert_fetch_end(&f.ask_relay);
+	pbft_cert_fetch_end(&f.ask_running);
 	pbft_cert_fetch_end(&f.ask_epoch);
 	pbft_join_lists_end(&f.lists);
 	if (rc)

@@ -5,7 +5,7 @@
  *
  * The voters therefore exchange signed lists by TCP (membership/join_lists.h). They detect a
  * repeated join as long as one correct voter has kept its list. The replica then starts as one that
- * has lost the record of its votes.
+ * has lost the record of its votes. It does so too if the others run and have lost their lists.
  */
 #ifndef PBFT_PBFTD_FIRST_START_H
 #define PBFT_PBFTD_FIRST_START_H
