@@ -191,10 +191,10 @@ static void report_standby(struct daemon *d, const struct pbft_node_config *p)
 
 static void report_no_member(struct daemon *d, const struct pbft_node_config *p)
 {
-	pbft_log(LOG_WARNING, "%s is not the key of any member in epoch %u: waiting for a later epoch; if this machine has lost its disk or was restored from an image, stop pbftd, move its files away, and replace it with \"pbftctl invite MACHINE --replace ID\"; if it is new, restart pbftd with a cluster file (-c) that lists its public key",
+	pbft_log(LOG_WARNING, "%s is not the key of any member in epoch %u: waiting for a later epoch; if this machine has lost its disk or was restored from an image, replace it with \"pbftctl invite MACHINE --replace ID\", and only when that has succeeded stop pbftd, move its files away, and join again; if it is new, restart pbftd with a cluster file (-c) that lists its public key",
 		 d->o->user.key_path, p->cluster->cfg.epoch);
 	pbft_activity_set(d->activity, PBFT_IS_NO_MEMBER,
-			  "this machine's key is not the key of any member in epoch %u. Each epoch has new keys, so a bundle or an image of an earlier one is obsolete.\nStop this daemon and move its files away. Unless the machine was removed on purpose, replace it: run \"pbftctl invite MACHINE --replace ID\", and join with the new bundle.",
+			  "this machine's key is not the key of any member in epoch %u. Each epoch has new keys, so a bundle or an image of an earlier one is obsolete.\nUnless the machine was removed on purpose, replace it: run \"pbftctl invite MACHINE --replace ID\". Its success shows that the cluster works without this machine. Only then stop this daemon, move its files away, and join with the new bundle.",
 			  p->cluster->cfg.epoch);
 }
 

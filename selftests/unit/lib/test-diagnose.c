@@ -127,8 +127,26 @@ static void test_stalled(void)
 	ok(!is_ready(9000, 0, 0), "nor when each of its votes comes long after Timeout");
 }
 
+static void test_remove_journals(void)
+{
+	const char *const advice = "remove their journals";
+
+	all_well();
+	for (u32 i = 0; i < s.n; i++)
+		s.seen[i].report.flags = cpu_to_le16(PBFT_RPF_BOUND);
+	ok(replica_reports(advice, NULL) && client_reports(advice),
+	   "a cluster that has never run is told how to begin");
+	s.seen[3].report.executed = cpu_to_le64(1);
+	ok(!replica_reports(advice, NULL) && !client_reports(advice),
+	   "nobody is told to remove journals if a replica has executed a batch");
+	s.seen[3].is.age = U64_MAX;
+	ok(replica_reports("report from replica 3", NULL) && !client_reports(advice),
+	   "nor if a replica has not reported");
+}
+
 int main(void)
 {
+	test_remove_journals();
 	test_stalled();
 	test_behind();
 	test_own_file();

@@ -185,18 +185,38 @@ static bool is_new(const struct pbft_health_query *s, u32 id)
 	return !REPORTED(s, id, h) && !REPORTED(s, id, executed);
 }
 
+static bool are_new(const struct pbft_health_query *s, u64 set)
+{
+	for_each_replica(i, set)
+		if (!is_new(s, i))
+			return false;
+	return true;
+}
+
+static u64 everyone(const struct pbft_health_query *s)
+{
+	return U64_MAX >> (64 - s->n);
+}
+
+/* Advise to remove journals only if every replica has reported that it has executed nothing. */
 static enum pbft_diagnosis_kind no_vote(const struct pbft_health_query *s,
 					const struct pbft_start *start, char *text, size_t size)
 {
+	const u64 known = reporting(s) | BIT_ULL(s->self);
 	char here[PBFT_DIAG_LEN] = "";
 
 	if (pbft_reports_flag(s, s->self, PBFT_RPF_ASKING)) {
 		put_text(text, "does not vote yet: it asks the others whether its journal is complete");
 		return PBFT_DIAG_ROLLBACK_CHECK;
 	}
-	if (!is_new(s, s->self)) {
+	if (!are_new(s, known)) {
 		put_text(text, "does not vote yet: it has lost the record of its votes, and resumes automatically as long as the others make progress");
 		return PBFT_DIAG_NON_VOTING;
+	}
+	if (known != everyone(s)) {
+		snprintf(text, size, "does not vote yet: it has no record of earlier votes, and cannot tell whether the cluster has ever run without a report from %s",
+			 REPLICAS(everyone(s) & ~known));
+		return PBFT_DIAG_MAYBE_NEW;
 	}
 	if (start->journal)
 		put_text(here, " (here %s)", start->journal);
@@ -308,7 +328,7 @@ static void print_cause(FILE *f, const char *what, u64 set, const char *advice)
 void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f)
 {
 	const u64 answered = pbft_health_answered(s);
-	u64 stopped = 0, mute = 0, unbound = 0, rejected = 0, stalled = 0, old = 0;
+	u64 stopped = 0, mute = 0, unbound = 0, rejected = 0, stalled = 0;
 	char text[PBFT_DIAG_LEN], name[32];
 	const u32 first = pbft_next_replica(answered, 0);
 
@@ -321,14 +341,14 @@ void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f)
 			mute |= BIT_ULL(i);
 		else if (pbft_replica_has_stalled(s, i))
 			stalled |= BIT_ULL(i);
-		old |= !is_new(s, i);
-		rejected |= REPORTED(s, i, refused) & (U64_MAX >> (64 - s->n));
+		rejected |= REPORTED(s, i, refused) & everyone(s);
 	}
 	print_cause(f, "a fault has stopped", stopped, "read the log there");
 	print_cause(f, "no daemon serves", unbound, "start pbftd there");
 	print_cause(f, "a disk or the daemon has stalled at", stalled, "run pbftctl doctor there");
 	print_cause(f, "no vote comes from", mute,
-		    old ? "a replica that has lost its votes needs the others to recover" :
+		    answered != everyone(s) || !are_new(s, answered) ?
+		    "a replica that has lost its votes needs the others to recover" :
 		    "if this cluster has never run, stop all replicas, remove their journals, and " GENESIS);
 	print_cause(f, "other replicas reject the messages of", rejected, "compare Mac, Epoch and keys in the cluster files");
 	snprintf(name, sizeof(name), "replica %u", first);

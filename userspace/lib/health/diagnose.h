@@ -17,8 +17,9 @@ enum pbft_diagnosis_kind {
 	PBFT_DIAG_UNREACHABLE,	/* too few replicas are reachable */
 	PBFT_DIAG_REJECTED,	/* we receive the peers' messages, but they drop ours */
 	PBFT_DIAG_ROLLBACK_CHECK,
-	/* The replica does not vote, and knows of no earlier batches. The cluster may be new. */
+	/* The replica does not vote, and no replica knows of earlier batches. */
 	PBFT_DIAG_NEW,
+	PBFT_DIAG_MAYBE_NEW,	/* likewise, but some replicas have not reported */
 	/* The replica does not vote, because it has lost the record of its votes. */
 	PBFT_DIAG_NON_VOTING,
 	PBFT_DIAG_CLOCK,

@@ -84,7 +84,7 @@ void finding(struct doctor *d, enum severity level, const char *code, u32 replic
 void unchecked(struct doctor *d, const char *code, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
 
-#define SAME_FILE	"Give all replicas the same cluster file, and restart the one that had another. If it then refuses its journal, delete that, and start it without --genesis."
+#define SAME_FILE	"Give all replicas the same cluster file, and restart the one that had another. Only if it then refuses its journal, and the cluster works without it, move that journal away and start it without --genesis."
 /* How a key of [Cluster] is set on all nodes. @setting is a literal, such as "Mtu=BYTES". */
 #define SET_BY(d, setting) \
 	((d)->admins ? "with \"pbftctl change set " setting "\"" : "in the cluster file of each node")

@@ -49,7 +49,7 @@ static const struct {
 	  "Save a snapshot on another machine. Then restart the affected replicas one at a time.", NULL },
 	{ PBFT_DF_CLONED, PROBLEM, "clone",
 	  "runs twice: a second daemon has its key, on this machine or on a clone of it",
-	  "Stop the copy, and delete its files. The replica's log names the other process and its host.", NULL },
+	  "Stop the copy, and keep it from starting again. The replica's log names the other process and its host.", NULL },
 	{ PBFT_DF_NO_CONFIG, PROBLEM, "no-config",
 	  "runs without the cluster file and key that administrators and open clients need",
 	  "Start pbftd there with --cluster, --key and --journal.", NULL },

@@ -121,10 +121,12 @@ static void view(struct doctor *d, u32 id)
 
 static void check_non_voting(struct doctor *d)
 {
-	u64 mute = 0, furthest = 0;
+	u64 mute = 0, furthest = 0, unknown = voters_of(d) & ~d->answered;
 
 	for_each_replica(i, d->answered) {
-		furthest = max_t(u64, furthest, REPORTED(d->s, i, executed));
+		furthest = max_t(u64, furthest, REPORTED(d->s, i, executed) ?: REPORTED(d->s, i, h));
+		/* Only its daemon knows what the database of a replica holds. */
+		unknown |= (u64)!pbft_reports_flag(d->s, i, PBFT_RPF_BOUND) << i;
 		if (pbft_reports_flag(d->s, i, PBFT_RPF_ASKING))
 			finding(d, WARNING, "asking", i,
 				"Replica %u does not vote yet: it asks the others whether its journal is complete.\nThis ends when a quorum is up.",
@@ -141,6 +143,10 @@ static void check_non_voting(struct doctor *d)
 		finding(d, PROBLEM, "forgotten", WHOLE_CLUSTER,
 			"%s have lost the record of their votes, and are too many to recover.\nStart them with their journals, or see \"Disaster recovery\" in the manual.",
 			REPLICAS(mute));
+	else if (unknown)
+		finding(d, PROBLEM, "genesis", WHOLE_CLUSTER,
+			"%s do not vote, and know of no executed batch.\nThe cluster's data may be on %s: keep all files, start pbftd there, and run pbftctl doctor again. A cluster that has never run needs --genesis.",
+			REPLICAS(mute), REPLICAS(unknown));
 	else
 		finding(d, PROBLEM, "genesis", WHOLE_CLUSTER,
 			"%s do not vote, and nothing was ever executed.\nIf this cluster has never run, remove all journals, and start all replicas with --genesis.\nIf it was set up by pbftctl init, remove its files and begin with a new init instead.",

@@ -28,6 +28,15 @@ static u64 largest_agreeing(const struct doctor *d, u64 who, size_t at, size_t s
 	return best;
 }
 
+/* Does the cluster work with the voters in @set alone, so that they have all of its data? */
+static bool suffice(const struct doctor *d, u64 set)
+{
+	for_each_replica(id, set)
+		if (d->v->health.member[id].state != PBFT_MEMBER_VOTING)
+			set &= ~BIT_ULL(id);
+	return d->v->health.works && pbft_is_quorum(PBFT_VOTERS(&d->v->in->cluster.cfg), set);
+}
+
 /*
  * Report each member that runs a different service from most members. Return the bitmap of the
  * members that run the most common service.
@@ -43,8 +52,10 @@ static u64 check_names(struct doctor *d)
 			same |= BIT_ULL(id);
 		else
 			finding(d, PROBLEM, "service", id,
-				"Replica %u runs the service %s, and %s the service %s.\nStop it, delete the file data.mdb of its database, and start it with the same --service. Keep its journal and its other files.",
-				id, SERVICE(d, id), REPLICAS(most), SERVICE(d, model));
+				"Replica %u runs the service %s, and %s the service %s.\n%s",
+				id, SERVICE(d, id), REPLICAS(most), SERVICE(d, model), suffice(d, most) ?
+				"Stop it, delete the file data.mdb of its database, and start it with the same --service. Keep its journal and its other files." :
+				"No quorum works with one service, so either side may have the cluster's data: keep all files, and start each daemon with the cluster's --service.");
 	}
 	return same;
 }
@@ -110,7 +121,7 @@ static void states(struct doctor *d)
 	if (pbft_states_differ(d->daemons, voters, &st) && !pbft_is_quorum(v, st.group[0])) {
 		d->split = true;
 		finding(d, PROBLEM, "states-split", WHOLE_CLUSTER,
-			"The replicas' states differ after batch %" PRIu64 ", and no quorum agrees: %s.\nTheir services differ, or are not deterministic. Choose the state to keep. Start the other replicas with its program, their journals and empty databases.",
+			"The replicas' states differ after batch %" PRIu64 ", and no quorum agrees: %s.\nTheir services differ, or are not deterministic. Save a snapshot of each state, and choose the one to keep. Start the other replicas with its program, their journals and empty databases.",
 			st.seq, pbft_states_text(text, sizeof(text), &st));
 		return;
 	}
