@@ -190,6 +190,8 @@ int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, 
  * 1 if it was overwritten, 0 if not, or -errno.
  */
 int pbft_cluster_update(const struct pbft_cluster *c, const char *path);
+/* Likewise, whatever the regular file @path holds. */
+int pbft_cluster_overwrite(const struct pbft_cluster *c, const char *path);
 
 const struct pbft_node *pbft_cluster_client(const struct pbft_cluster *c, u32 id);
 /* The node, replica or client, that owns a public key; NULL if none does. */

@@ -31,21 +31,13 @@ int pbft_cluster_load(struct pbft_cluster *c, const char *path, char *err,
 	return rc;
 }
 
-int pbft_cluster_update(const struct pbft_cluster *c, const char *path)
+int pbft_cluster_overwrite(const struct pbft_cluster *c, const char *path)
 {
-	struct pbft_cluster *old;
 	struct stat sb;
-	bool earlier;
 	char *text;
 	int rc;
 
-	if (stat(path, &sb) || !S_ISREG(sb.st_mode) || pbft_cluster_open(&old, path, NULL, 0))
-		return 0;
-	earlier = old->cfg.cluster == c->cfg.cluster &&
-		  (old->cfg.epoch == c->cfg.epoch ? old->change < c->change :
-						    old->cfg.epoch < c->cfg.epoch);
-	pbft_cluster_close(old);
-	if (!earlier)
+	if (stat(path, &sb) || !S_ISREG(sb.st_mode))
 		return 0;
 	/* Respect a read-only file even when running as root. */
 	if (!(sb.st_mode & 0222) || access(path, W_OK))
@@ -54,6 +46,21 @@ int pbft_cluster_update(const struct pbft_cluster *c, const char *path)
 	rc = text ? pbft_file_replace(path, text, strlen(text)) : -ENOMEM;
 	free(text);
 	return rc ?: 1;
+}
+
+int pbft_cluster_update(const struct pbft_cluster *c, const char *path)
+{
+	struct pbft_cluster *old;
+	struct stat sb;
+	bool earlier;
+
+	if (stat(path, &sb) || !S_ISREG(sb.st_mode) || pbft_cluster_open(&old, path, NULL, 0))
+		return 0;
+	earlier = old->cfg.cluster == c->cfg.cluster &&
+		  (old->cfg.epoch == c->cfg.epoch ? old->change < c->change :
+						    old->cfg.epoch < c->cfg.epoch);
+	pbft_cluster_close(old);
+	return earlier ? pbft_cluster_overwrite(c, path) : 0;
 }
 
 void pbft_cluster_free(struct pbft_cluster *c)

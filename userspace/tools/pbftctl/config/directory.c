@@ -77,14 +77,62 @@ static bool renew_key(struct directory *d, const struct pbft_cluster *now, const
 	return found;
 }
 
+/* After a rollback the cluster uses the numbers of the lost changes again, for other changes. */
+static bool has_other_change(const struct pbft_cluster *c, const struct pbft_cluster *now)
+{
+	return c->cfg.cluster == now->cfg.cluster && c->cfg.epoch == now->cfg.epoch && c->change &&
+	       c->change == now->change && !pbft_cluster_same_text(c, now);
+}
+
+static int store_file(const struct pbft_cluster *now, const char *path)
+{
+	struct pbft_cluster *c = NULL;
+	struct stat sb;
+	const bool other = !stat(path, &sb) && S_ISREG(sb.st_mode) &&
+			   !pbft_cluster_open(&c, path, NULL, 0) && has_other_change(c, now);
+
+	pbft_cluster_close(c);
+	return (other ? pbft_cluster_overwrite : pbft_cluster_update)(now, path);
+}
+
 static void update_file(const struct command *cmd, const struct pbft_cluster *now, const char *path)
 {
 	char target[PATH_MAX];
-	const int rc = realpath(path, target) ? pbft_cluster_update(now, target) : 0;
+	const int rc = realpath(path, target) ? store_file(now, target) : 0;
 
 	if (rc < 0)
 		failed(cmd, "warning: the cluster file %s is out of date, and cannot be written: %s",
 		       path, strerror(-rc));
+}
+
+void directory_roll_back(const struct command *cmd, const struct pbft_cluster *now,
+			 const struct pbft_cluster *file)
+{
+	int rc;
+
+	if (!pbft_cluster_precedes(now, file))
+		return;
+	rc = pbft_cluster_overwrite(now, file->path);
+	failed(cmd, "warning: the cluster file has change %u, but the cluster only change %u, as after a return to a copy of its disks: make the lost changes again, revocations in particular",
+	       file->change, now->change);
+	if (rc < 0)
+		failed(cmd, "warning: the cluster file %s cannot be written: %s", file->path, strerror(-rc));
+}
+
+/*
+ * Has another command stored a later configuration than @now? It writes the cluster file before the
+ * bundle. So a later bundle beside a file that is not later is from before a rollback.
+ */
+static bool is_later(const struct directory *d, const struct pbft_cluster *now)
+{
+	struct pbft_cluster *file;
+	bool later = pbft_cluster_precedes(now, &d->b.cluster);
+
+	if (later && !pbft_cluster_open(&file, d->conf, NULL, 0)) {
+		later = pbft_cluster_precedes(now, file);
+		pbft_cluster_close(file);
+	}
+	return later;
 }
 
 /* Update the files in @dir, except for @updated, which the caller has taken care of. */
@@ -95,7 +143,7 @@ static void update_directory(const struct command *cmd, const struct pbft_cluste
 	char *text = NULL;
 	bool renewed = false;
 
-	if (!open_directory(&d, dir, now) || pbft_cluster_precedes(now, &d.b.cluster))
+	if (!open_directory(&d, dir, now) || is_later(&d, now))
 		goto out;
 	if (strcmp(d.conf, updated))
 		update_file(cmd, now, d.conf);
@@ -105,7 +153,8 @@ static void update_directory(const struct command *cmd, const struct pbft_cluste
 			failed(cmd, "warning: the key in %s was rotated or revoked: copy the key of a client to %s, and run pbftctl members",
 			       d.bundle, d.key);
 	}
-	if (!renewed && !pbft_cluster_precedes(&d.b.cluster, now))
+	if (!renewed && !pbft_cluster_precedes(&d.b.cluster, now) &&
+	    !pbft_cluster_precedes(now, &d.b.cluster) && !has_other_change(&d.b.cluster, now))
 		goto out;
 	text = pbft_cluster_text(now);
 	d.b.cluster_text = text;

@@ -20,6 +20,12 @@
 void directory_update(const struct command *cmd, const struct pbft_cluster *now, const char *path,
 		      const char *new_key);
 /*
+ * @file was read before the cluster returned @now. If it is later all the same, the cluster has lost
+ * changes, so warn and store @now in its place. Call this before directory_update().
+ */
+void directory_roll_back(const struct command *cmd, const struct pbft_cluster *now,
+			 const struct pbft_cluster *file);
+/*
  * The key of the directory's client may have been rotated elsewhere, and the new one copied to
  * client.key. If the cluster file @c is in such a directory, give that client @public_key in @c.
  */

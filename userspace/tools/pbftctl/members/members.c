@@ -118,6 +118,7 @@ static int call(struct connection *t, u32 len)
 
 static int fetch(struct connection *t)
 {
+	const bool first = !t->m.now;
 	int rc;
 
 	do {
@@ -129,6 +130,8 @@ static int fetch(struct connection *t)
 			poll(NULL, 0, PAUSE_MS);
 		}
 	} while (rc == -EAGAIN || rc == -ENODATA);
+	if (!rc && first && !t->dry_run)
+		directory_roll_back(t->cmd, t->m.now, &t->file);
 	return rc < 0 ? failed(t->cmd, "cannot read the membership from the cluster: %s", strerror(-rc)) : rc;
 }
 
@@ -264,9 +267,10 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 	then->version = t->m.version;
 	if (rc)
 		return rc;
-	if (ch->cluster == t->m.now->cfg.cluster && ch->number <= t->m.now->change)
-		return failed(t->cmd, "refused: change number %" PRIu64 " is already used: the next change must have number %u; \"pbftctl members\" updates a cluster file, with which you can write and sign the change again",
-			      ch->number, t->m.now->change + 1);
+	if (ch->cluster == t->m.now->cfg.cluster && ch->number != t->m.now->change + 1ull)
+		return failed(t->cmd, "refused: change number %" PRIu64 " is %s: the next change must have number %u; \"pbftctl members\" updates a cluster file, with which you can write and sign the change again",
+			      ch->number, ch->number > t->m.now->change ? "too high" : "already used",
+			      t->m.now->change + 1);
 	if (pbft_members_decode(then, t->m.bytes, t->m.len) ||
 	    pbft_members_change(then, ch, &head, why) ||
 	    lockout_check(ch, &t->proofs, t->m.now, then->now, why) ||
