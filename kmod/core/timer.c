@@ -137,7 +137,8 @@ static void tick_primary(struct pbft_core *c)
 		return;
 	pbft_clients_rescan(c);
 	pbft_propose(c);
-	if (idle && !pbft_within(c, c->last_pp, c->cfg.t_heartbeat))
+	/* A heartbeat would overtake a request that waits for its gap, and begin a new gap. */
+	if (idle && !pbft_within(c, c->last_pp, c->cfg.t_heartbeat) && !pbft_schedule_next(c))
 		pbft_propose_null(c);
 	if (!idle && !c->quorum_lost &&
 	    !pbft_within(c, max(c->commit_progress, c->last_pp),

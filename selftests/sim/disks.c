@@ -30,6 +30,10 @@ static const struct slow_case {
 	{ "checkpoints that the primary asks for", { .commit = ALL(2 * SEC), .checkpoints_by = 1 }, 3 * SEC },
 	{ "checkpoints that all ask for on one disk",
 	  { .commit = ALL(2 * SEC), .shared_disk = true, .checkpoints_by = 0xf }, 5 * SEC },
+	{ "a backup of the primary on one disk",
+	  { .commit = ALL(2 * SEC), .shared_disk = true, .checkpoints_by = 1,
+	    .checkpoints_every = 7100 * MS, .keys = { DRAG_SILENT, DRAG_SILENT } }, 5 * SEC },
+	{ "heartbeats within a gap", { .commit = ALL(4 * SEC), .heartbeat = 20 * MS }, 4 * SEC },
 	{ "stalling journals",
 	  { .fault = DRAG_ALL_DISKS, .delay = 1500 * MS, .flush = 25 * MS }, 2 * SEC },
 };

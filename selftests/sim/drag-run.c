@@ -230,7 +230,7 @@ static void steer(struct sim *sim, struct pbft_core *c)
 
 static void ask_for_checkpoints(struct sim *sim)
 {
-	if (sim->now < run.asked_at + SEC)
+	if (sim->now < run.asked_at + (set.checkpoints_every ?: SEC))
 		return;
 	run.asked_at = sim->now;
 	for (u64 left = set.checkpoints_by; left; left &= left - 1) {
@@ -352,6 +352,7 @@ static void make_plan(struct sim_plan *plan)
 		plan->cfg.inline_max = 16384;
 	}
 	plan->cfg.t_status = set.status ?: plan->cfg.t_status;
+	plan->cfg.t_heartbeat = set.heartbeat ?: plan->cfg.t_heartbeat;
 	plan->cfg.batch_max = set.batch_max ?: plan->cfg.batch_max;
 	for (u32 i = 0; set.weights && i < set.n; i++)
 		plan->cfg.weight[i] = i < 2 ? 2 : 1;

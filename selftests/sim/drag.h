@@ -74,6 +74,7 @@ struct drag_setup {
 	u64 old;		/* replicas that ignore PINGs, like an older release */
 	bool init;		/* the sizes of pbftctl init, instead of those of genconf */
 	u64 status;		/* StatusInterval */
+	u64 heartbeat;
 	u64 hop;		/* 1 ms; each message takes up to a fifth longer */
 	u64 from, until;	/* the measured time */
 	bool until_change;	/* end earlier, with the first view change */
@@ -87,7 +88,8 @@ struct drag_setup {
 	bool (*condition)(const struct pbft_core *backup);
 	enum drag_padding padding;
 	bool hurries;		/* a faulty proposer leaves no gaps, and ignores its disk */
-	u64 checkpoints_by;	/* from then on, these replicas ask for a checkpoint every second */
+	u64 checkpoints_by;	/* from then on, these replicas ask for a checkpoint, */
+	u64 checkpoints_every;	/* so often; 1 s */
 	u64 dead;		/* replicas that die before the fault begins */
 
 	u32 jitter;		/* percent of a hop, with an exponential tail */

@@ -101,8 +101,9 @@ static const struct excuse_case {
 	    ONE_CLIENT, .begins_at = MS }, 4 * SEC },
 	{ "checkpoint: serves just in time",
 	  { .commit = BACKUPS(SEC / 2), PADS(DRAG_FILL, 700 * MS) }, 4 * SEC },
+	/* This one serves its clients after each checkpoint, and the first is excused. */
 	{ "checkpoint: idles during each",
-	  { .commit = BACKUPS(SEC), PADS(DRAG_TO_CHECKPOINT, 1), ONE_CLIENT }, 4 * SEC },
+	  { .commit = BACKUPS(SEC), PADS(DRAG_TO_CHECKPOINT, 1), ONE_CLIENT }, 6 * SEC },
 	{ "checkpoint: answers, but orders nothing",
 	  { .commit = BACKUPS(30 * SEC), .fault = DRAG_PROPOSALS, .delay = NEVER, .hurries = true,
 	    .condition = writes_checkpoint, ONE_CLIENT, .begins_at = MS }, 5 * SEC },

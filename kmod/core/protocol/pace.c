@@ -127,7 +127,7 @@ static void follow_proposer(struct pbft_core *c)
 	p->stall = 0;
 	p->slow_since = 0;
 	c->disks.unasked = 0;
-	c->disks.padded = false;
+	c->disks.padded = 0;
 	update_expected(c);
 }
 

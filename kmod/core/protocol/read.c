@@ -290,7 +290,9 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	if (!cl)
 		return;
-	if (is_replay(cl, session, pkt->head.seq)) {
+	/* A copy of a READ that still waits, such as a long poll, does not count as a repetition. */
+	r = pending_read_find(cl, session, pkt->head.seq, false);
+	if ((!r || read_expired(c, r)) && is_replay(cl, session, pkt->head.seq)) {
 		c->cnt.reads_dropped++;
 		return;
 	}

@@ -5,8 +5,8 @@
  * it for that, and for stalls that they share.
  *
  * Every excuse is credit on the clock of protocol/pace.c. So it ends at most one base timeout after
- * its cause, and does not cover passing a client over. A checkpoint is no excuse for a proposer
- * that is silent, or that has caused it by empty batches which no other replica has asked for.
+ * its cause, and does not cover passing a client over. Checkpoints are no excuse for a proposer
+ * that is silent, or that keeps causing them by empty batches which no other replica has asked for.
  */
 #include "core/internal.h"
 
@@ -19,6 +19,7 @@
 #define MARGIN_PART	2	/* a checkpoint may take longer than expected by a half */
 #define DECAY_PART	8	/* a quick checkpoint lowers the expected time by an eighth */
 #define SHARED_STALL	3	/* a checkpoint on its disk may stall the proposer for 3 T */
+#define PADDED_MAX	2u	/* a proposer may need one checkpoint for itself, as for a backup */
 
 static void excuse(struct pbft_core *c, u64 ns)
 {
@@ -73,7 +74,7 @@ static void count_padding(struct pbft_core *c, bool empty)
 		      pbft_within(c, c->commit_progress, c->cfg.t_heartbeat / 2);
 	if (c->last_committed % c->cfg.k)
 		return;
-	d->padded = d->unasked > c->cfg.k / 2;
+	d->padded = d->unasked > c->cfg.k / 2 ? min(d->padded + 1, PADDED_MAX) : 0;
 	d->unasked = 0;
 }
 
@@ -154,7 +155,7 @@ static bool may_be_stalled(const struct pbft_core *c)
 
 void pbft_disks_tick(struct pbft_core *c)
 {
-	if (c->disks.padded || pbft_proposer_is_silent(c))
+	if (c->disks.padded == PADDED_MAX || pbft_proposer_is_silent(c))
 		return;
 	if (pbft_within(c, c->disks.own_since, c->cfg.t_max) && (may_be_held(c) || may_be_stalled(c)))
 		stalled(c, c->now - c->disks.own_since);

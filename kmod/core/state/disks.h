@@ -14,7 +14,7 @@ struct pbft_disks {
 	/* A replica other than the proposer has asked for empty batches up to this one. */
 	u64 asked_until;
 	u32 unasked;		/* the proposer's own empty batches in the present interval */
-	bool padded;		/* most of the last complete interval consists of those */
+	u32 padded;		/* the last so many complete intervals consist mostly of those */
 };
 
 /* A replica neither proposes nor executes more than two intervals beyond its last checkpoint. */

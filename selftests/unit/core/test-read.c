@@ -353,6 +353,10 @@ static void test_replays(void)
 			count += executed(t);
 	ok(count == 5000, "a client may repeat each of its READs four times");
 	ok(executed(1), "it may repeat a READ after a thousand later ones");
+	ok(asked(2), "a READ waits for the application");
+	for (u32 copy = 0; copy < 1000; copy++)
+		peers_read(&p, PEERS_CLIENT, 2);
+	ok(!answer(0, 0, true) && executed(2), "copies of a READ that waits use up no repetitions");
 	count = executed_of(1, 1000);
 	ok(count <= 256, "of a session's replayed READs, %u are executed", count);
 	p.now += p.cfg.t_max;
