@@ -31,7 +31,7 @@ static u64 now, most;		/* @most is the largest allocation after a commit */
 static u64 disk;		/* the bytes that the file may take; 0: any number */
 static pid_t over_quota;	/* this process cannot commit before it has punched a hole */
 static bool keeps_blocks;	/* punching a hole has no effect */
-static bool wants_checkpoint;
+static bool readers_full, wants_checkpoint;
 static u32 window = 2;		/* the checkpoints in the log window */
 static u32 interval, forced, punches;
 static u8 version;
@@ -50,6 +50,14 @@ int __wrap_fallocate(int fd, int mode, off_t offset, off_t len);
 int __wrap_fstatvfs(int fd, struct statvfs *fs);
 int __real_mdb_txn_commit(MDB_txn *txn);
 int __wrap_mdb_txn_commit(MDB_txn *txn);
+int __real_mdb_txn_begin(MDB_env *env, MDB_txn *parent, unsigned int flags, MDB_txn **txn);
+int __wrap_mdb_txn_begin(MDB_env *env, MDB_txn *parent, unsigned int flags, MDB_txn **txn);
+
+int __wrap_mdb_txn_begin(MDB_env *env, MDB_txn *parent, unsigned int flags, MDB_txn **txn)
+{
+	return readers_full && flags & MDB_RDONLY ? MDB_READERS_FULL :
+						    __real_mdb_txn_begin(env, parent, flags, txn);
+}
 
 int __wrap_fallocate(int fd, int mode, off_t offset, off_t len)
 {
@@ -264,6 +272,22 @@ static void test_large_blocks(void)
 	stop();
 }
 
+static void test_no_reader(void)
+{
+	u64 full;
+
+	begin_case("readers", PBFT_SYNC_CHECKPOINT);
+	full = grow_and_shrink();
+	close(open(test_path("readers-0/" PBFT_RECLAIM_FILE), O_WRONLY | O_CREAT, 0600));
+	must(pbft_store_commit(st));
+	readers_full = true;
+	ok(!task.ops->run(&task, now), "a pass waits while other programs have all of LMDB's readers");
+	readers_full = false;
+	rest(25);
+	ok(allocated() < full / 2, "the space returns afterwards");
+	stop();
+}
+
 /* The task does not run here, as if the commits followed each other without a pause. */
 static void test_small_disk(enum pbft_sync sync)
 {
@@ -331,6 +355,7 @@ int main(void)
 	test_cycle("short-cycle", 10);
 	test_cycle("long-cycle", 60);
 	test_large_blocks();
+	test_no_reader();
 	test_start(false);
 	test_start(true);
 	return done_testing();

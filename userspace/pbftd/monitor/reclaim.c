@@ -228,6 +228,10 @@ static int run(struct pbft_task *t, u64 now)
 		r->seq = st->head.seq;
 		return 0;
 	}
+	if (ret == -EBUSY) {
+		st->err[0] = 0;		/* other programs have all readers, so try again later */
+		return 0;
+	}
 	if (ret && ret != -EOPNOTSUPP)
 		return pbft_daemon_error(t->d, ret, st->err);
 	if (ret)
