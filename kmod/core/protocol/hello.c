@@ -120,7 +120,9 @@ void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	if (!cl->lookup.begun || cl->hello.session != le64_to_cpu(m->session))
 		begin_lookup(c, cl);
-	pbft_read_session_is(cl, le64_to_cpu(m->session));
+	/* The host accepts an older session only if it has forgotten the newer one, so we do too. */
+	if (le64_to_cpu(m->session) < cl->read_session)
+		cl->read_session = 0;
 	cl->hello.session = le64_to_cpu(m->session);
 	cl->hello.seq = pkt->head.seq;
 	if (!needs_lookup(c, cl))

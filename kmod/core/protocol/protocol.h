@@ -202,8 +202,6 @@ void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 
 /* read.c: the read-only path */
 void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt);
-/* From now on, drop the client's READs of earlier sessions than this. */
-void pbft_read_session_is(struct pbft_client *cl, u64 session);
 void pbft_reads_due(struct pbft_core *c);
 void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl, const struct pbft_pending *p);
 /* Ask the application for the number of the client's stored session. */

@@ -251,15 +251,6 @@ static void reply(struct pbft_core *c, struct pbft_client *cl, struct pbft_pendi
 	pbft_buf_put(buf);
 }
 
-void pbft_read_session_is(struct pbft_client *cl, u64 session)
-{
-	if (cl->read_session == session)
-		return;
-	cl->read_session = session;
-	cl->read_highest = 0;
-	cl->reads_repeated = 0;
-}
-
 /*
  * Should READ @t of @session be dropped as a replay? A client repeats a READ whose replies are
  * lost, possibly after thousands of later ones, so an old number alone proves nothing. Instead each
@@ -267,9 +258,14 @@ void pbft_read_session_is(struct pbft_client *cl, u64 session)
  */
 static bool is_replay(struct pbft_client *cl, u64 session, u64 t)
 {
-	if (session < cl->read_session)
+	/* HELLOs prove nothing here, because a client raises their number within one session. */
+	if (session < max(cl->read_session, cl->session))
 		return true;
-	pbft_read_session_is(cl, session);
+	if (session > cl->read_session) {
+		cl->read_session = session;
+		cl->read_highest = 0;
+		cl->reads_repeated = 0;
+	}
 	if (t > cl->read_highest) {
 		cl->read_highest = t;
 		cl->reads_repeated -= min(cl->reads_repeated, REPEATS_EACH);

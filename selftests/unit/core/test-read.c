@@ -344,6 +344,7 @@ static void say_hello(u64 session)
 
 static void test_replays(void)
 {
+	struct peers_batch next = peers_one(1, 1);
 	u32 count = 0;
 
 	start(true);
@@ -362,13 +363,25 @@ static void test_replays(void)
 	p.now += p.cfg.t_max;
 	ok(!executed_of(1, 1000), "none is when they are replayed again");
 	ok(executed(1001) && executed(1001), "the client's next READ and its repetition are executed");
-	say_hello(7);
-	ok(!executed_of(1000, 1010) && !p.sent[PBFT_READ_REPLY],
-	   "after the next program's HELLO, no READ of the earlier session is executed or answered");
+	say_hello(6);
+	ok(executed(1002), "a later HELLO of the same client has a higher number, and ends no session");
 	p.session = 9;
-	ok(executed(1), "a READ may overtake the HELLO of its session");
-	p.session = 7;
-	ok(!executed(1), "that READ ends the earlier session too");
+	ok(executed(1), "the next program's READ is executed");
+	p.session = 5;
+	ok(!executed_of(1000, 1010) && !p.sent[PBFT_READ_REPLY],
+	   "after that, no READ of the earlier session is executed or answered");
+	say_hello(5);
+	ok(executed(1011), "a session that the host accepts again can read");
+	peers_stop(&p);
+
+	start(true);
+	next.session = 9;
+	peers_enter(&p, 1, 0, 0);
+	peers_commit(&p, 1, &next);
+	peers_execute(&p, 1, 8);
+	peers_drain(&p);
+	p.session = 5;
+	ok(!asked(1) && !p.sent[PBFT_READ_REPLY], "an executed request ends the earlier sessions too");
 	peers_stop(&p);
 }
 
