@@ -50,6 +50,7 @@ agree name 100 lost || bail "the change fails: $(cat err)"
 go_back
 check "a change that follows a lost one is refused, with the remedy" refused name 100 second
 check "the operator is warned of the loss" grep -q 'make the lost changes again' err
+check "the lost change remains readable" grep -q lost cluster/cluster.conf.lost
 check "clients.bundle has gone back too" has_current_bundle
 check "the change is accepted when it is written again" agree name 100 second
 go_back
@@ -61,7 +62,21 @@ check "invite needs no such preparation" ctl invite fourth --client
 check "it updates clients.bundle" has_current_bundle
 ctl members -c elsewhere.conf -k cluster/client.key --timeout 120
 check "a file with another change of the same number is updated" cmp elsewhere.conf cluster/cluster.conf
+check "with a warning" grep -q 'make the lost changes again' err
 check "both have the new client" grep -q fourth elsewhere.conf
+sed -i 's/^Timeout = .*/Timeout = 77s/; $a # mine' elsewhere.conf && cp elsewhere.conf mine.conf
+ctl members -c elsewhere.conf -k cluster/client.key --timeout 120
+check "a file with the user's own edits is left alone" cmp elsewhere.conf mine.conf
+cp cluster/client.key first.key
+{ ctl genkey next.key && pbftctl change -c cluster/cluster.conf rotate 100 "$(pbftctl pubkey next.key)" >next &&
+	ctl sign next -c cluster/cluster.conf -k cluster/admin.key &&
+	ctl submit next -c cluster/cluster.conf -k cluster/client.key --new-key next.key --timeout 120; } ||
+	bail "the key is not rotated: $(cat err)"
+check "a rotation keeps the old key" cmp first.key cluster/client.key.old
+go_back
+cp cluster/client.key.old cluster/client.key
+cp "$(db 0)/members/cluster.conf" cluster
+check "which works again after a return to the copy" members
 agree rekey || bail "there is no new epoch: $(cat err)"
 go_back
 cp "$(db 0)/members/cluster.conf" cluster

@@ -70,7 +70,7 @@ static int move_to_copy(struct pbft_cluster *c, const char *copy)
 	return rc ?: realpath(copy, c->path) ? 0 : -errno;
 }
 
-bool pbft_cluster_same_text(const struct pbft_cluster *a, const struct pbft_cluster *b)
+static bool same_text(const struct pbft_cluster *a, const struct pbft_cluster *b)
 {
 	char *x = pbft_cluster_text(a), *y = pbft_cluster_text(b);
 	const bool same = x && y && !strcmp(x, y);
@@ -90,7 +90,7 @@ int pbft_cluster_open_copy(struct pbft_cluster **cluster, const char *path, cons
 		return rc;
 	/* A copy that is missing or damaged is written again, and a good one needs no free space. */
 	if (given->n_admins && !pbft_cluster_open(&stored, copy, NULL, 0) &&
-	    (pbft_cluster_precedes(given, stored) || pbft_cluster_same_text(given, stored)))
+	    (pbft_cluster_precedes(given, stored) || same_text(given, stored)))
 		swap(given, stored);
 	else if (given->n_admins)
 		rc = move_to_copy(given, copy);

@@ -12,6 +12,5 @@
 void pbft_cluster_save(struct pbft_cluster *next, const struct pbft_cluster *c);
 /* Are @a and @b configurations of one cluster, and is @a the older one? */
 bool pbft_cluster_precedes(const struct pbft_cluster *a, const struct pbft_cluster *b);
-bool pbft_cluster_same_text(const struct pbft_cluster *a, const struct pbft_cluster *b);
 
 #endif /* PBFT_LIB_CERTIFICATE_SAVE_H */

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Keeps the directory of pbftctl init up to date with the cluster: see directory.h. */
+#include <fcntl.h>
 #include <libgen.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -46,11 +47,23 @@ static u32 read_key(const struct pbft_cluster *c, const char *path, u8 key[32])
 	return path && !pbft_key_load(path, false, key, err, sizeof(err)) ? client_of(c, key) : 0;
 }
 
+/* Keep the contents of @path, which is about to be replaced, under that name with @suffix. */
+static bool keep(const char *path, const char *suffix)
+{
+	char kept[PATH_MAX + 8];
+
+	snprintf(kept, sizeof(kept), "%s%s", path, suffix);
+	unlink(kept);
+	return !linkat(AT_FDCWD, path, AT_FDCWD, kept, AT_SYMLINK_FOLLOW);
+}
+
+/* The old key is needed again if the cluster returns to a copy of its disks. */
 static void write_key(const struct directory *d)
 {
 	char text[PBFT_KEY_TEXT_LEN + 2];
 	int rc;
 
+	keep(d->key, ".old");
 	pbft_key_to_text(text, d->b.key);
 	rc = pbft_file_replace(d->key, strcat(text, "\n"), PBFT_KEY_TEXT_LEN + 1);
 	explicit_bzero(text, sizeof(text));
@@ -77,28 +90,60 @@ static bool renew_key(struct directory *d, const struct pbft_cluster *now, const
 	return found;
 }
 
-/* After a rollback the cluster uses the numbers of the lost changes again, for other changes. */
+/* Does @b have each client and administrator of @a? Revoked clients disappear without a change. */
+static bool has_keys_of(const struct pbft_cluster *b, const struct pbft_cluster *a)
+{
+	for (const struct pbft_node *n = a->clients; n < a->clients + a->n_clients; n++) {
+		const struct pbft_node *same = pbft_cluster_client(b, n->id);
+
+		if (!n->removed && !n->relay &&
+		    (!same || same->removed || memcmp(same->public_key, n->public_key, sizeof(n->public_key))))
+			return false;
+	}
+	for (u32 i = 0; i < a->n_admins; i++)
+		if (i >= b->n_admins ||
+		    memcmp(a->admins[i].sign_key, b->admins[i].sign_key, sizeof(a->admins[i].sign_key)))
+			return false;
+	return true;
+}
+
+/*
+ * After a rollback the cluster uses the numbers of the lost changes again, for other changes. Only
+ * the keys tell, because a user may edit some settings of a file.
+ */
 static bool has_other_change(const struct pbft_cluster *c, const struct pbft_cluster *now)
 {
 	return c->cfg.cluster == now->cfg.cluster && c->cfg.epoch == now->cfg.epoch && c->change &&
-	       c->change == now->change && !pbft_cluster_same_text(c, now);
+	       c->change == now->change && !(has_keys_of(c, now) && has_keys_of(now, c));
 }
 
-static int store_file(const struct pbft_cluster *now, const char *path)
+/* Replace @file, which has changes that the cluster has lost. Return as pbft_cluster_overwrite(). */
+static int take_back(const struct command *cmd, const struct pbft_cluster *now,
+		     const struct pbft_cluster *file)
+{
+	failed(cmd, "warning: the cluster lacks change %u of the cluster file %s, as after a return to a copy of its disks: make the lost changes again, revocations in particular",
+	       file->change, file->path);
+	if (keep(file->path, ".lost"))
+		failed(cmd, "%s.lost has the former contents", file->path);
+	return pbft_cluster_overwrite(now, file->path);
+}
+
+static int store_file(const struct command *cmd, const struct pbft_cluster *now, const char *path)
 {
 	struct pbft_cluster *c = NULL;
 	struct stat sb;
 	const bool other = !stat(path, &sb) && S_ISREG(sb.st_mode) &&
 			   !pbft_cluster_open(&c, path, NULL, 0) && has_other_change(c, now);
+	const int rc = other ? take_back(cmd, now, c) : pbft_cluster_update(now, path);
 
 	pbft_cluster_close(c);
-	return (other ? pbft_cluster_overwrite : pbft_cluster_update)(now, path);
+	return rc;
 }
 
 static void update_file(const struct command *cmd, const struct pbft_cluster *now, const char *path)
 {
 	char target[PATH_MAX];
-	const int rc = realpath(path, target) ? store_file(now, target) : 0;
+	const int rc = realpath(path, target) ? store_file(cmd, now, target) : 0;
 
 	if (rc < 0)
 		failed(cmd, "warning: the cluster file %s is out of date, and cannot be written: %s",
@@ -108,13 +153,8 @@ static void update_file(const struct command *cmd, const struct pbft_cluster *no
 void directory_roll_back(const struct command *cmd, const struct pbft_cluster *now,
 			 const struct pbft_cluster *file)
 {
-	int rc;
+	const int rc = pbft_cluster_precedes(now, file) ? take_back(cmd, now, file) : 0;
 
-	if (!pbft_cluster_precedes(now, file))
-		return;
-	rc = pbft_cluster_overwrite(now, file->path);
-	failed(cmd, "warning: the cluster file has change %u, but the cluster only change %u, as after a return to a copy of its disks: make the lost changes again, revocations in particular",
-	       file->change, now->change);
 	if (rc < 0)
 		failed(cmd, "warning: the cluster file %s cannot be written: %s", file->path, strerror(-rc));
 }
