@@ -17,6 +17,7 @@
 #define LOG_INTERVAL	(2 * NSEC_PER_SEC)
 /* After this time without a decision, we also ask whether our epoch has ended. */
 #define EPOCH_AFTER	(5 * NSEC_PER_SEC)
+#define LISTS_WAIT	(5 * NSEC_PER_SEC)	/* see runs_without_lists() */
 /* A daemon that waits for its first start has executed nothing, so its files are dispensable. */
 #define IF_IT_WAITS	"Only if pbftctl doctor there also says that the new cluster waits, stop that daemon, move its files away, and join"
 
@@ -29,6 +30,7 @@ struct first_start {
 	u32 turn;		/* the voter that was last asked for the lists that it relays */
 	u64 running;		/* the voters that have signed that they run their replicas */
 	u64 asked_running;	/* those of them that we have since asked for their relayed lists */
+	u64 unconfirmed_since;	/* when more than f of those had first answered in vain */
 	bool epoch_ended;
 	u64 began, log_at;
 	char logged[PBFT_ERR_MAX];
@@ -94,12 +96,15 @@ static int load_lists(struct first_start *f)
 /*
  * A voter that has begun as new relays the lists that let us decide. So if a correct voter runs,
  * and we still wait after its answer, then it has started after a loss of its lists, and will never
- * confirm us.
+ * confirm us. Its own list comes by another connection, which gets some time to finish.
  */
-static bool runs_without_lists(const struct first_start *f)
+static bool runs_without_lists(struct first_start *f, u64 now)
 {
-	return pbft_has_honest(&f->lists.voters,
-			       f->asked_running & f->ask_relay.reached & ~f->ask_relay.open);
+	if (!pbft_has_survivor(&f->lists.voters,
+			       f->asked_running & f->ask_relay.reached & ~f->ask_relay.open))
+		return false;
+	f->unconfirmed_since = f->unconfirmed_since ?: now;
+	return now - f->unconfirmed_since >= LISTS_WAIT;
 }
 
 /* ---- saying what we wait for ----------------------------------------------------------- */
@@ -204,7 +209,7 @@ static int decide(struct first_start *f, struct daemon *d)
 		const u64 now = now_ns(), awaited = pbft_join_lists_awaited(&f->lists);
 		const int rc = publish(f);
 
-		if (rc || !awaited || f->epoch_ended || runs_without_lists(f))
+		if (rc || !awaited || f->epoch_ended || runs_without_lists(f, now))
 			return rc;
 		if (now >= ask_at) {
 			if (ask_at)

@@ -129,6 +129,8 @@ static int check_version(struct daemon *d)
 	return pbft_daemon_error(d, rc, d->store->err);
 }
 
+#define DAMAGE_RECURS	(3600 * NSEC_PER_SEC)	/* a later error is taken for another one */
+
 static bool must_stop(void *d)
 {
 	return pbft_tasks_pause(d, 0);
@@ -151,9 +153,9 @@ static int find_damage(struct daemon *d)
 	found = pbft_store_find_damage(st, must_stop, d);
 	if (found < 0 && found != -EIO)
 		return pbft_daemon_error(d, found, st->err);
-	if (found <= 0 && d->found_no_damage && d->damage[0])
+	if (found <= 0 && d->damage[0] && now_ns() < d->no_damage_until)
 		return pbft_daemon_error(d, -EIO, d->damage);
-	d->found_no_damage = found <= 0;
+	d->no_damage_until = found <= 0 ? now_ns() + DAMAGE_RECURS : 0;
 	d->damage[0] = 0;
 	st->awaits_repair = true;
 	pbft_log(LOG_WARNING, "%d of the database's pages are damaged: the replica executes nothing until it has fetched a certified state from its peers",

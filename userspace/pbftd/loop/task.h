@@ -31,7 +31,7 @@ struct daemon {
 	u64 executed;
 	bool no_tentative;	/* tentative execution is off, because the service has failed */
 	char damage[PBFT_ERR_MAX];	/* the error for which the replica restarts, or "" */
-	bool found_no_damage;	/* after the last such restart, all pages matched their digests */
+	u64 no_damage_until;	/* so long we recall that all pages matched after such a restart */
 	char err[PBFT_ERR_MAX + 256];
 };
 
