@@ -21,7 +21,7 @@ done
 sed -i 's/^CheckpointInterval *=.*/CheckpointInterval = 4/' m3/r.conf
 for m in 0 1 2 3; do run $m --journal-mode async --map-size 2M; done
 check "doctor reports a cluster file that was edited before the first start" \
-	finds 0 setting 'Replica 3 has CheckpointInterval = 4.*same cluster file.*its journal, delete'
+	finds 0 setting 'Replica 3 has CheckpointInterval = 4.*same cluster file.*cluster works without it, move that journal'
 check "doctor reports that the membership is not agreed" finds 0 not-founded
 check "doctor notes that no replica has a durable journal" \
 	grep -q '^note journal .*without --journal-mode async' found
