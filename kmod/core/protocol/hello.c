@@ -120,7 +120,7 @@ void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	if (!cl->lookup.begun || cl->hello.session != le64_to_cpu(m->session))
 		begin_lookup(c, cl);
-	/* The host accepts an older session only if it has forgotten the newer one, so we do too. */
+	/* The host accepts an older session only if it has forgotten the newer. We do the same. */
 	if (le64_to_cpu(m->session) < cl->read_session)
 		cl->read_session = 0;
 	cl->hello.session = le64_to_cpu(m->session);

@@ -286,7 +286,7 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	if (!cl)
 		return;
-	/* A copy of a READ that still waits, such as a long poll, does not count as a repetition. */
+	/* A copy of a READ that still waits, such as a long poll, counts as no repetition. */
 	r = pending_read_find(cl, session, pkt->head.seq, false);
 	if ((!r || read_expired(c, r)) && is_replay(cl, session, pkt->head.seq)) {
 		c->cnt.reads_dropped++;
