@@ -23,6 +23,8 @@
  * less than a job takes, so that the clock catches up with the sessions.
  */
 #define SPREAD		(1ull << 22)
+/* A single replica is believed if the session that it names is at most this far ahead. */
+#define OUTBID_MAX	(24 * 3600 * NSEC_PER_SEC)
 
 /*
  * A session number is at least the wall clock plus one of these offsets, and each retry takes the
@@ -122,11 +124,21 @@ static u64 known_session(const struct pbft_client *c)
  * send us no replies, which stalls us as soon as one more replica fails. If f + 1 replicas accept
  * the same HELLO, no quorum has accepted that user, so let our next HELLO be newer than its one.
  * The session of our requests does not change.
+ *
+ * That user's clock may have been ahead, so exceed the number that a replica names. The replica may
+ * be Byzantine, and could use up all numbers if we believed any.
  */
 void pbft_client_outbid(struct pbft_client *c)
 {
-	if (c->sub.enabled && c->replaced && pbft_has_survivor(&c->voters, c->accepted))
-		c->hello_floor = clock_ns(CLOCK_REALTIME) % CLOCK_END;
+	u64 clock;
+
+	if (!c->sub.enabled || !c->replaced || !pbft_has_survivor(&c->voters, c->accepted))
+		return;
+	clock = clock_ns(CLOCK_REALTIME) % CLOCK_END;
+	c->hello_floor = clock;
+	for (u32 i = 0; i < c->n; i++)
+		if (c->replaced & BIT_ULL(i) && c->peers[i].known_session < clock + OUTBID_MAX)
+			c->hello_floor = max(c->hello_floor, c->peers[i].known_session + 1);
 }
 
 void pbft_client_refused(struct pbft_client *c, u64 now)
