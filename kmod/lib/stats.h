@@ -7,6 +7,7 @@
 #include <linux/percpu.h>
 #include "core/core.h"
 
+struct pbft_evidence_count;
 struct sk_buff;
 
 enum pbft_stat {
@@ -37,5 +38,6 @@ int pbft_core_counters_put(struct sk_buff *skb, int attr,
 /* Counters that are zero are omitted, because there may be thousands of peers. */
 int pbft_peer_stats_put(struct sk_buff *skb, int attr,
 			const struct pbft_peer_stats *stats);
+int pbft_evidence_put(struct sk_buff *skb, int attr, const struct pbft_evidence_count *e);
 
 #endif /* PBFT_LIB_STATS_H */

@@ -13,7 +13,7 @@
  * Estimated sizes of the parts of a reply, in bytes: one replica with its counters, one client
  * without counters, and everything else.
  */
-#define NODE_SIZE	1024
+#define NODE_SIZE	1152
 #define CLIENT_SIZE	88
 #define REST_SIZE	8192
 
@@ -78,6 +78,17 @@ static int peer_put(struct sk_buff *skb, struct pbft_peer *peer, bool counters)
 					      &peer->stats) : 0;
 }
 
+static int evidence_put(struct sk_buff *skb, struct pbft_instance *inst, u32 id)
+{
+	struct pbft_evidence_count e = {};
+	u64 now;
+
+	if (pbft_lock_core(inst, &now) && id < inst->monitor->n)
+		e = inst->monitor->peer[id].evidence;
+	pbft_unlock_and_act(inst);
+	return pbft_evidence_put(skb, PBFT_NODE_A_COUNTER, &e);
+}
+
 static int self_put(struct sk_buff *skb, const struct pbft_conf *conf)
 {
 	if (conf->self.has_key &&
@@ -102,6 +113,8 @@ static int node_put(struct sk_buff *skb, struct pbft_instance *inst, u32 id,
 	if (!err)
 		err = peer ? peer_put(skb, peer, counters) :
 			     self_put(skb, &inst->conf);
+	if (!err && peer && replica)
+		err = evidence_put(skb, inst, id);
 	if (err) {
 		nla_nest_cancel(skb, nest);
 		return err;

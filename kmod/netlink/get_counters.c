@@ -5,6 +5,7 @@
  */
 #include <net/netlink.h>
 #include <linux/pbft.h>
+#include "core/health/monitor.h"
 #include "lib/stats.h"
 
 static const char * const stat_names[PBFT_STAT_MAX] = {
@@ -103,5 +104,16 @@ int pbft_peer_stats_put(struct sk_buff *skb, int attr,
 	for (i = PBFT_OK + 1; !err && i < PBFT_DROP_MAX; i++)
 		err = nonzero_put(skb, attr, "drop_", pbft_drop_name(i),
 				  &stats->drop[i]);
+	return err;
+}
+
+int pbft_evidence_put(struct sk_buff *skb, int attr, const struct pbft_evidence_count *e)
+{
+	int err = 0;
+
+	if (e->contradictions)
+		err = pbft_counter_put(skb, attr, "", "contradictions", e->contradictions);
+	if (!err && e->wrong_checkpoints)
+		err = pbft_counter_put(skb, attr, "", "wrong_checkpoints", e->wrong_checkpoints);
 	return err;
 }

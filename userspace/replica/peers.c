@@ -193,6 +193,8 @@ bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node 
 	out->received = p->received;
 	out->addr = &p->path.remote.sa;
 	out->addr_len = p->path.remote_len;
+	out->evidence = id < r->monitor->n ? r->monitor->peer[id].evidence :
+					     (struct pbft_evidence_count){ 0 };
 	return true;
 }
 

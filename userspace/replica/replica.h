@@ -161,6 +161,7 @@ void pbft_replica_set_address(struct pbft_replica *r, u32 id, const struct socka
 struct pbft_replica_node {
 	u8 generation;		/* the newest key generation that the node has used */
 	u64 received;		/* authentic messages received from the node */
+	struct pbft_evidence_count evidence;	/* zero for a client */
 	const struct sockaddr *addr;
 	socklen_t addr_len;	/* 0 if the node's address is unknown */
 };

@@ -151,8 +151,16 @@ void pbft_monitor_sample(struct pbft_monitor *w, const struct pbft_core *c, u64 
 
 void pbft_monitor_event(struct pbft_monitor *w, u64 now, const struct pbft_out *event)
 {
-	if (event->code == PBFT_EV_EVIDENCE && event->client < w->n)
-		w->peer[event->client].faulty = now;
+	struct pbft_monitor_peer *p;
+
+	if (event->code != PBFT_EV_EVIDENCE || event->client >= w->n)
+		return;
+	p = &w->peer[event->client];
+	p->faulty = now;
+	if (event->head.seq)
+		p->evidence.wrong_checkpoints++;
+	else
+		p->evidence.contradictions++;
 }
 
 void pbft_monitor_usage(struct pbft_monitor *w, u64 now, const struct pbft_nl_usage *usage)

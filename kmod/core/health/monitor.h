@@ -28,6 +28,12 @@ struct pbft_host_info {
 	u64 own_key, replica_keys, client_keys;
 };
 
+/* How often a peer has shown itself to be faulty. Hosts export these among the peer's counters. */
+struct pbft_evidence_count {
+	u64 contradictions;	/* contradictory or invalid votes, proposals and view changes */
+	u64 wrong_checkpoints;
+};
+
 struct pbft_monitor_peer {
 	u64 heard;		/* time of the peer's last authentic message */
 	/* When we last rejected a message from this peer. An authentic message resets it to 0. */
@@ -38,6 +44,7 @@ struct pbft_monitor_peer {
 	 */
 	u64 hinted;
 	u64 faulty;		/* when this peer last sent contradictory messages */
+	struct pbft_evidence_count evidence;
 	u64 answered;		/* when its last REPORT arrived; 0: never */
 	u64 last_query;		/* when we sent the last health query that this peer answered */
 	/* Health queries that we have sent to this peer since its last answer. */

@@ -396,6 +396,30 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 	pbft_trigger(c, PBFT_TRIGGER_H);
 }
 
+static void report_wrong(struct pbft_core *c, u32 from, u64 seq)
+{
+	if (from == c->self)
+		return;
+	c->cnt.evidence++;
+	pbft_event(c, PBFT_EV_EVIDENCE, seq, from);
+}
+
+/*
+ * Report the replicas whose CHECKPOINT contradicts @proof, which is about to become stable. Our own
+ * state may be the damaged one, so it plays no part in this.
+ */
+static void report_dissent(struct pbft_core *c, const struct pbft_ck_claim *proof)
+{
+	u32 i;
+
+	for (i = 0; i < c->n; i++) {
+		const struct pbft_ck_claim *cl = claim_of(c, proof->seq, i);
+
+		if (cl && !pbft_digest_eq(&cl->d, &proof->d))
+			report_wrong(c, i, proof->seq);
+	}
+}
+
 void pbft_claim_count(struct pbft_core *c)
 {
 	const struct pbft_ck_claim *claim = c->claimed;
@@ -404,6 +428,8 @@ void pbft_claim_count(struct pbft_core *c)
 	if (pbft_is_quorum(&c->voters, who) || pbft_has_honest(&c->voters, stable)) {
 		struct pbft_ck_claim proof = *claim;
 
+		if (proof.seq != c->stable.seq)
+			report_dissent(c, &proof);
 		pbft_raise_h(c, proof.seq, &proof);
 	}
 }
@@ -433,8 +459,10 @@ static void add_claim(struct pbft_core *c, u32 from, const struct pbft_ck_claim 
 	if (at->seq == claim->seq && pbft_digest_eq(&at->d, &claim->d)) {
 		at->stable = claim->stable || (at->stable && pbft_vote_fresh(c, at->heard));
 	} else {
-		if (at->seq == claim->seq)
-			pbft_evidence(c, from);
+		/* Of two digests for one checkpoint, at least one is wrong. */
+		if (at->seq == claim->seq ||
+		    (claim->seq == c->stable.seq && !pbft_digest_eq(&claim->d, &c->stable.d)))
+			report_wrong(c, from, claim->seq);
 		*at = *claim;
 	}
 	at->heard = c->now;

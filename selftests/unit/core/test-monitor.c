@@ -199,6 +199,7 @@ static void test_refused(void)
 static void test_state(void)
 {
 	const struct pbft_out evidence = { .code = PBFT_EV_EVIDENCE, .client = 3 };
+	const struct pbft_out checkpoint = { .code = PBFT_EV_EVIDENCE, .client = 2, .head.seq = 8 };
 	const struct pbft_nl_usage usage = { .state_bytes = 5 };
 	struct pbft_status_msg old = { .nonce = cpu_to_le64(1) };
 
@@ -208,6 +209,11 @@ static void test_state(void)
 	peers_send(&p, PBFT_STATUS, 1, 0, 0, (u8 *)&old + sizeof(old.hdr), sizeof(old) - sizeof(old.hdr));
 	ok(OWN(faulty) == 0x8 && pbft_event_of_core(evidence.code) == PBFT_NL_EV_EVIDENCE,
 	   "the report names a Byzantine peer");
+	pbft_monitor_event(w, p.now, &checkpoint);
+	pbft_monitor_event(w, p.now, &checkpoint);
+	ok(w->peer[3].evidence.contradictions == 1 && !w->peer[3].evidence.wrong_checkpoints &&
+	   !w->peer[2].evidence.contradictions && w->peer[2].evidence.wrong_checkpoints == 2,
+	   "the monitor counts evidence by peer and by kind");
 	ok(OWN(older) == 0x2, "the report names a replica of an older release");
 	p.now += 5 * SECOND;
 	ok(OWN(state_bytes) == 5 && OWN(waits) == 4 * SECOND,

@@ -105,6 +105,10 @@ static void add_peer(struct user *u, struct pbft_nl_instance *in, struct pbft_no
 	p->key_id = seen.generation;
 	if (seen.received)
 		add_counter(&p->counters, "rx", seen.received);
+	if (seen.evidence.contradictions)
+		add_counter(&p->counters, "contradictions", seen.evidence.contradictions);
+	if (seen.evidence.wrong_checkpoints)
+		add_counter(&p->counters, "wrong_checkpoints", seen.evidence.wrong_checkpoints);
 }
 
 struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b)
