@@ -6,6 +6,7 @@
 #include "kvstore.h"
 #include "lib/util/clock.h"
 #include "fake-clock.h"
+#include "tap.h"
 #include "xfer-net.h"
 
 #define QUEUE	4096
@@ -20,6 +21,7 @@ u64 clock_now, clock_step;
 
 static struct datagram queue[QUEUE];
 static u32 queued;
+static u64 liars;	/* the peers that have falsified an answer since network() */
 static u64 rng, link_free_at;
 static struct pbft_digest installed_root;
 
@@ -60,6 +62,8 @@ static void misbehave(struct datagram *d)
 		((struct pbft_xfer_get *)d->data)->form = 0;
 	if (h->hdr.type != PBFT_XFER_DATA)
 		return;
+	if (peer_fault[d->from] & (FALSE_PAGE | FALSE_NODE | HUGE_CHANGES))
+		liars |= BIT_ULL(d->from);
 	if (peer_fault[d->from] & SLOW)
 		d->at = delayed(le32_to_cpu(h->rid));
 	if ((peer_fault[d->from] & FALSE_PAGE && h->level >= PBFT_TREE_PAGE_LEVEL) ||
@@ -161,6 +165,15 @@ bool step(void)
 	return pbft_xfer_active(peers[0].x);
 }
 
+/* Whatever a test does to the network or to the fetching replica, no correct peer is blamed. */
+static void check_blame(void)
+{
+	for (u32 i = 0; peers[0].x && i < 4; i++)
+		if (pbft_xfer_stats(peers[0].x)->forged[i] && !(liars & BIT_ULL(i)))
+			ok(false, "the correct peer %u is not counted as a forger", i);
+	liars = 0;
+}
+
 void serves(u32 id, struct pbft_store *source)
 {
 	pbft_xfer_destroy(peers[id].x);
@@ -172,6 +185,7 @@ void network(struct pbft_store *source, struct pbft_store *sink)
 {
 	u32 i;
 
+	check_blame();
 	for (i = 0; i < 4; i++)
 		serves(i, i ? source : sink);
 	memset(peer_fault, 0, sizeof(peer_fault));
@@ -210,6 +224,7 @@ void network_end(void)
 {
 	u32 i;
 
+	check_blame();
 	for (i = 0; i < 4; i++) {
 		pbft_xfer_destroy(peers[i].x);
 		peers[i].x = NULL;

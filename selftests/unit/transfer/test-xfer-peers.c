@@ -153,6 +153,8 @@ static void test_byzantine(struct pbft_store *src)
 		   faults[i].what);
 		s = pbft_xfer_stats(peers[0].x);
 		ok(s->bad + s->unexpected > 0, "the fetching replica counts the false answers");
+		if (faults[i].kind != FALSE_SHORT)
+			ok(s->forged[2] + s->forged[3] == s->bad, "it counts them by peer");
 		print_cost(name);
 		pbft_store_close(st);
 	}

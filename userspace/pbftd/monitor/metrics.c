@@ -3,8 +3,11 @@
 #include <inttypes.h>
 
 #include "core/base/pace.h"
+#include "activity.h"
+#include "lib/health/diagnose.h"
 #include "lib/netlink/netlink.h"
 #include "metrics.h"
+#include "pbftd/app/app.h"
 
 struct page {
 	FILE *f;
@@ -35,6 +38,37 @@ static void counter(const struct page *p, const char *name, u64 value, const cha
 	fprintf(p->f, "pbft_%s_total %" PRIu64 "\n", name, value);
 }
 
+const char *pbft_why_unready(const struct pbft_nl_instance *in, const struct pbft_health_query *s,
+			     bool *undecided)
+{
+	struct pbft_diagnosis d;
+
+	if (!in || in->st.state != PBFT_STATE_UP)
+		return "No replica runs here: the daemon starts, stands by, or waits for the others to join.\n";
+	pbft_diagnosis(s, &(struct pbft_start){ 0 }, &d);
+	if (d.kind == PBFT_DIAG_STALLED)
+		return "The disk of the replica's journal or database has stalled: pbftctl doctor names it.\n";
+	if (!pbft_nl_is_synced(&in->st))
+		return "The replica is catching up, or has other settings than its peers.\n";
+	if (in->st.flags & (PBFT_F_MUTE | PBFT_F_ASKING))
+		return "The replica does not vote yet.\n";
+	if (in->st.flags & PBFT_F_PENDING)
+		return "A view change is pending.\n";
+	if (!pbft_health_progressing(s, s->self))
+		return "The replica has not committed a batch recently.\n";
+	if (!d.counts)
+		return "The replica does not count for all of its peers: pbftctl doctor names the cause.\n";
+	*undecided = REPORTED(s, s->self, since_commit) >= REPORTED(s, s->self, since);
+	return NULL;
+}
+
+static bool is_ready(const struct pbft_nl_instance *in, const struct pbft_health_query *s)
+{
+	bool undecided = false;
+
+	return !pbft_why_unready(in, s, &undecided) && !undecided;
+}
+
 static void print_state(const struct page *p, const struct pbft_nl_instance *in,
 			const struct pbft_health_query *s)
 {
@@ -51,6 +85,7 @@ static void print_state(const struct page *p, const struct pbft_nl_instance *in,
 	gauge(p, "quorum", PBFT_VOTERS(cfg)->quorum, "The weight that must take part.");
 	gauge(p, "weight", PBFT_VOTERS(cfg)->weight[self], "The weight of this replica; 1 unless Weight is set.");
 	gauge(p, "voting", pbft_reports_flag(s, self, PBFT_RPF_VOTES), "1 if the replica votes.");
+	gauge(p, "ready", is_ready(in, s), "1 if it votes, keeps up and reaches a quorum, as for /readyz.");
 	gauge(p, "stopped", pbft_reports_flag(s, self, PBFT_RPF_STOPPED), "1 if it has stopped itself.");
 	gauge(p, "fetching", pbft_reports_flag(s, self, PBFT_RPF_FETCHING), "1 while it fetches a state.");
 	gauge(p, "settings_differ", !!in->st.differs[0], "1 if a peer has other settings.");
@@ -166,23 +201,69 @@ static void print_peers(const struct page *p, const struct pbft_health_query *s)
 			s->seen[i].is.clock_ahead / 1e9);
 }
 
-bool pbft_metrics_print(FILE *f, struct pbft_backend *b, bool open_metrics)
+/* A counter of a peer is omitted while it is 0, and by a module that predates it. */
+static u64 peer_counter(const struct pbft_nl_instance *in, u32 id, const char *name)
 {
-	const struct page p = { f, open_metrics };
+	for (const struct pbft_nl_peer *peer = in->peers; peer < in->peers + in->n_peers; peer++)
+		for (u32 i = 0; peer->id == id && i < peer->counters.count; i++)
+			if (!strcmp(peer->counters.c[i].name, name))
+				return peer->counters.c[i].value;
+	return 0;
+}
+
+static void evidence(const struct page *p, u32 peer, const char *kind, u64 value)
+{
+	fprintf(p->f, "pbft_peer_evidence_total{peer=\"%u\",kind=\"%s\"} %" PRIu64 "\n", peer, kind,
+		value);
+}
+
+static void print_evidence(const struct page *p, const struct pbft_nl_instance *in,
+			   const struct pbft_xfer_stats *transfer)
+{
+	family(p, "peer_evidence", "counter",
+	       "Contradictory votes, wrong checkpoint digests and forged pages from the peer.");
+	for (u32 i = 0; i < in->cluster.cfg.n; i++) {
+		if (i == in->st.self)
+			continue;
+		evidence(p, i, "vote", peer_counter(in, i, "contradictions"));
+		evidence(p, i, "checkpoint", peer_counter(in, i, "wrong_checkpoints"));
+		evidence(p, i, "page", transfer->forged[i]);
+	}
+}
+
+static bool print_replica(const struct page *p, const struct daemon *d)
+{
+	struct pbft_backend *b = d->backend;
 	struct pbft_nl_instance *in;
 	struct pbft_health_query s;
 
-	in = b->ops->query_health(b, &s, true) ? b->ops->instance(b) : NULL;
+	in = b && d->app && b->ops->query_health(b, &s, true) ? b->ops->instance(b) : NULL;
 	if (!in)
 		return false;
-	print_state(&p, in, &s);
-	print_replaced(&p, &s);
-	print_journal(&p, &in->journal);
-	print_counters(&p, &in->counters);
-	print_times(&p, &s);
-	print_peers(&p, &s);
+	print_state(p, in, &s);
+	print_replaced(p, &s);
+	print_journal(p, &in->journal);
+	print_counters(p, &in->counters);
+	print_times(p, &s);
+	print_peers(p, &s);
+	print_evidence(p, in, pbft_app_xfer_stats(d->app));
+	pbft_nl_instance_free(in);
+	return true;
+}
+
+bool pbft_metrics_print(FILE *f, const struct daemon *d, u64 started, bool open_metrics)
+{
+	const bool standby = !d->backend && d->activity->record.kind == PBFT_STANDS_BY;
+	const struct page p = { f, open_metrics };
+
+	if (!standby && !print_replica(&p, d))
+		return false;
+	gauge(&p, "standby", standby, "1 on a standby, which has no metrics of a replica.");
+	/* This has the name that the client libraries of Prometheus give it. */
+	fprintf(f, "# HELP process_start_time_seconds The start, in seconds since 1970.\n"
+		"# TYPE process_start_time_seconds gauge\nprocess_start_time_seconds %.3f\n",
+		started / 1e9);
 	if (open_metrics)
 		fputs("# EOF\n", f);
-	pbft_nl_instance_free(in);
 	return true;
 }

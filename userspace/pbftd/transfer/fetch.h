@@ -30,6 +30,8 @@ struct pbft_xfer_stats {
 	u64 bytes_kept;
 	u64 timeouts;
 	u64 bad;		/* answers that failed verification */
+	/* Those of them that only the peer with this id can have caused. */
+	u64 forged[PBFT_N_MAX];
 	u64 unexpected;		/* malformed or unsolicited datagrams */
 	u64 served;		/* chunks sent to peers */
 	u64 served_none;

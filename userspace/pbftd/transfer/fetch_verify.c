@@ -4,6 +4,7 @@
  * peer that sends a wrong node is not asked again as long as another peer is left.
  */
 #include <errno.h>
+#include "lib/log/log.h"
 #include "store/page_reuse.h"
 #include "serve_cache.h"
 #include "sketch.h"
@@ -123,6 +124,16 @@ static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 }
 
 /*
+ * Is the peer the only possible cause of a failed verification? Not if we have filled in parts of the
+ * page by its index, because that may have relied on damaged records of ours. A sketch is compared
+ * with our actual bytes, so its sender answers for the parts that it has made us reuse.
+ */
+static bool peer_is_to_blame(const struct xfer_job *j)
+{
+	return j->sketched ? j->sketch_peer == j->peer : !memchr(j->state, CHUNK_LOCAL, j->chunks);
+}
+
+/*
  * Fetch a tree node again after it failed verification, this time without reusing local data. The
  * choice of the reused chunks may have been wrong, because it relied on a peer's unverified summary
  * of the page (sketch.h).
@@ -137,6 +148,9 @@ void pbft_xfer_job_reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 		pbft_xfer_changes_failed(x, j);
 		return;
 	}
+	if (peer_is_to_blame(j) && !x->stats.forged[j->peer]++)
+		pbft_log(LOG_WARNING, "replica %u has sent a part of the state that contradicts the agreed digest: either its database is damaged, or it is Byzantine; another peer is asked",
+			 j->peer);
 	if (!j->sketched || j->sketch_peer == j->peer)
 		x->blamed |= BIT_ULL(j->peer);
 	if (j->sketched)
