@@ -42,6 +42,7 @@ LOGIN_HELP \
 #define COMMON_OPTIONS(rt) \
 	LOGIN_OPTIONS(&(rt)->login), \
 	{ "listen", 'l', .values = &(rt)->where, .claims = 5 }, \
+	{ "listen-metrics", .value = &(rt)->metrics }, \
 	{ "saved-cluster", .value = &(rt)->login.saved_cluster }, \
 	{ "timeout", 't', .number = &(rt)->timeout, .range = SECONDS(1, TIME_LIMIT) }, \
 	{ "json", .flag = &wants_json }

@@ -151,9 +151,9 @@ void call_begin(struct call *call)
 	} else if (!call->post) {
 		call_refuse(call, GRPC_UNIMPLEMENTED, "%s needs the method POST", call->path);
 		call->http_status = call->grpc ? 200 : 405;
-	} else if (call->conn->g->revoked) {
+	} else if (call->conn->g->outage.revoked) {
 		call_fail(call, -EKEYREVOKED);
-	} else if (call->needs_leader && call->conn->g->no_leader) {
+	} else if (call->needs_leader && call->conn->g->outage.no_quorum) {
 		call_fail(call, ERR_NO_LEADER);
 	}
 }

@@ -13,6 +13,8 @@
 #include <linux/list.h>
 #include <openssl/types.h>
 
+#include "gateway/common/metrics.h"
+#include "gateway/common/outage.h"
 #include "gateway/common/peer.h"
 #include "lib/util/clock.h"
 #include "message.h"
@@ -77,7 +79,6 @@ struct method {
 };
 
 #define METHODS_MAX	32
-#define LATENCY_BUCKETS	14
 #define SAMPLES		10
 #define URLS_MAX	256
 
@@ -120,13 +121,12 @@ struct gateway {
 	u32 watchers;
 
 	/* The state of outage detection and automatic compaction (monitor.c). */
+	struct outage outage;
 	s64 revision;			/* latest revision that the cluster has reported */
-	s64 probed_revision;		/* @revision at @probed_at */
-	u64 answered_at, probed_at;
+	s64 probed_revision;		/* @revision at the last probe */
 	u64 ordered_at;			/* when /health last saw an operation ordered */
 	u64 reverted, too_large;	/* the sessions that @client has given up, by cause */
 	u64 size, limit, limit_due;	/* of the store, in bytes; when to ask for the limit */
-	bool probing, no_leader, wrong_service, revoked;
 	bool full;			/* the cluster says that its store is full */
 	bool write_refused;		/* for lack of space, and the size has not changed since */
 	s64 refused_size;		/* that size, or 0 until it is known */
@@ -138,7 +138,7 @@ struct gateway {
 	/* Counters for /metrics (metrics.c). */
 	time_t started;
 	u64 handled[METHODS_MAX][GRPC_CODES];
-	u64 latency[LATENCY_BUCKETS + 1], latency_sum;
+	struct latencies latencies;
 	u64 events, evicted, calls_evicted, refused, handshakes_failed;
 };
 
@@ -415,8 +415,6 @@ void gateway_init(struct gateway *g);
 void monitor_result(struct gateway *g, int err, s64 revision);
 /* The same for a request, whose response @res is NULL after an error. */
 void monitor_response(struct gateway *g, int err, const struct pbft_mvcc_response *res);
-/* Say why the cluster does not serve this gateway. The text is valid until the next call. */
-const char *monitor_explain(struct gateway *g);
 void monitor_tick(struct gateway *g, u64 now);
 
 static inline bool store_is_full(const struct gateway *g)

@@ -30,7 +30,7 @@ static const char *space_problem(const struct call *call)
 
 static void send_health(struct call *call, bool answers)
 {
-	const char *problem = answers ? space_problem(call) : monitor_explain(call->conn->g);
+	const char *problem = answers ? space_problem(call) : outage_explain(&call->conn->g->outage);
 	struct buf *out = &call->out.next;
 
 	if (call->grpc) {
@@ -72,10 +72,10 @@ void health_check(struct call *call, const void *request)
 {
 	const struct gateway *g = call->conn->g;
 
-	if (g->revoked || has_parameter(call, "serializable=true") ||
+	if (g->outage.revoked || has_parameter(call, "serializable=true") ||
 	    has_parameter(call, "exclude=linearizable_read"))
-		send_health(call, !g->revoked && !g->wrong_service);
-	else if (g->no_leader)
+		send_health(call, !g->outage.revoked && !g->outage.wrong_service);
+	else if (g->outage.no_quorum)
 		send_health(call, false);
 	else
 		call_submit(call, &read_status, status_read);

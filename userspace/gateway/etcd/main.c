@@ -154,6 +154,7 @@ static int serve(struct gateway *g, struct runtime *rt)
 	pbft_mvcc_set_memory_limit(g->mvcc, RESPONSE_MAX);
 	g->client = rt->client;
 	g->id = rt->login.id;
+	g->outage = (struct outage){ .client = g->client, .id = g->id, .service = "mvcc" };
 	g->cluster_id = pbft_cluster_id(rt->cluster);
 	g->timeout = rt->timeout;
 	g->epoll = rt->epoll;
@@ -176,7 +177,6 @@ int main(int argc, char **argv)
 		{ "tls-key", .value = &tls_key },
 		{ "tls-client-ca", .value = &tls_client_ca, .claims = 11 },
 		{ "tls-client-name", .values = &tls_client_names },
-		{ "listen-metrics", .value = &rt.metrics },
 		{ "advertise-client-url", .parse = parse_urls, .to = g },
 		{ "auto-compaction-retention", .number = &g->retention,
 		  .range = TIME_IN(HOUR, 0, TIME_LIMIT) },

@@ -7,9 +7,7 @@
 #include "gateway/common/startup.h"
 #include "lib/cli/cli.h"
 
-#define PROBE_INTERVAL	NSEC_PER_SEC
 #define LIMIT_INTERVAL	(30 * NSEC_PER_SEC)
-#define OUTAGE_TIME	(5 * NSEC_PER_SEC)
 
 const struct pbft_mvcc_request read_status = { .type = PBFT_MVCC_STATUS };
 
@@ -19,26 +17,6 @@ void gateway_init(struct gateway *g)
 	INIT_LIST_HEAD(&g->conns);
 	INIT_LIST_HEAD(&g->ready);
 	INIT_LIST_HEAD(&g->streams);
-}
-
-const char *monitor_explain(struct gateway *g)
-{
-	static char text[1200];
-
-	if (g->wrong_service)
-		return "the cluster's service is not mvcc";
-	if (g->revoked)
-		snprintf(text, sizeof(text),
-			 "the key of client %u is revoked: give the gateway another key, and restart it",
-			 g->id);
-	else if (pbft_client_ignored(g->client))
-		snprintf(text, sizeof(text),
-			 "the replicas run, but ignore the key of client %u: it is revoked or replaced, unless a firewall drops UDP or the cluster still waits for a machine to join; if the machines went back to a copy from an earlier epoch, replace this gateway's cluster files by db/members/cluster.conf of a replica",
-			 g->id);
-	else
-		snprintf(text, sizeof(text), "no quorum of replicas answers: %s",
-			 pbft_client_explain(g->client, -ETIMEDOUT));
-	return text;
 }
 
 static void log_space(const struct gateway *g, bool was_full)
@@ -61,26 +39,13 @@ static void fail_streams(struct gateway *g, int err)
 
 void monitor_result(struct gateway *g, int err, s64 revision)
 {
-	/*
-	 * The last two errors come from an epoch that lacks our key. Replicas soon stop answering a
-	 * revoked key, so this state must outlast their silence.
-	 */
-	if (!g->revoked && (err == -EKEYREVOKED || err == -ENOENT || err == -EKEYREJECTED)) {
-		g->revoked = true;
-		report_error("all requests fail: %s", monitor_explain(g));
+	if (outage_revoked(&g->outage, err))
 		fail_streams(g, -EKEYREVOKED);
-	}
-	if (err == -ESTALE && !g->revoked)
+	if (err == -ESTALE && !g->outage.revoked)
 		g->failed = "another program uses the same client id";
 	if (err < 0 || err == ERR_TOO_MANY_REQUESTS)
 		return;
-	if (err == PBFT_MVCC_OTHER_SERVICE && !g->wrong_service)
-		report_error("all requests fail: %s", pbft_mvcc_strerror(err));
-	if (g->no_leader)
-		report_error("the cluster answers again");
-	g->wrong_service = err == PBFT_MVCC_OTHER_SERVICE;
-	g->no_leader = false;
-	g->answered_at = now_ns();
+	outage_answered(&g->outage, err == PBFT_MVCC_OTHER_SERVICE);
 	g->revision = max(g->revision, revision);
 }
 
@@ -117,8 +82,8 @@ static void probed(void *arg, int err, struct pbft_mvcc_response *res)
 {
 	struct gateway *g = arg;
 
-	g->probing = false;
-	g->revoked &= !res;
+	g->outage.probing = false;
+	g->outage.revoked &= !res;
 	if (res && res->revision < g->probed_revision)
 		forget_revisions(g);
 	monitor_response(g, err, res);
@@ -146,25 +111,13 @@ static void compact(struct gateway *g, u64 now)
 	s64 *oldest = &g->samples[g->n_samples % SAMPLES];
 	const struct pbft_mvcc_request rq = { .type = PBFT_MVCC_COMPACT, .revision = *oldest };
 
-	if (!g->retention || g->no_leader || now < g->sampled_at + g->retention / SAMPLES)
+	if (!g->retention || g->outage.no_quorum || now < g->sampled_at + g->retention / SAMPLES)
 		return;
 	if (*oldest > g->compacted && !pbft_mvcc_submit(g->mvcc, &rq, g->timeout, compacted, g))
 		g->compacted = *oldest;
 	*oldest = g->revision;
 	g->n_samples++;
 	g->sampled_at = now;
-}
-
-/*
- * Log an outage of the cluster. Fail the streams that were opened with etcd's option "require
- * leader", so that their clients can try another endpoint.
- */
-static void report_outage(struct gateway *g)
-{
-	report_error("the cluster has not answered for %llu s, so requests wait or fail: %s",
-		     OUTAGE_TIME / NSEC_PER_SEC, monitor_explain(g));
-	g->no_leader = true;
-	fail_streams(g, ERR_NO_LEADER);
 }
 
 static void notice_new_session(struct gateway *g)
@@ -184,7 +137,7 @@ static void notice_new_session(struct gateway *g)
 
 static void follow_limit(struct gateway *g, u64 now)
 {
-	if (now < g->limit_due || !g->answered_at || g->no_leader)
+	if (now < g->limit_due || !g->outage.answered_at || g->outage.no_quorum)
 		return;
 	g->limit = pbft_client_store_limit(g->client) ?: g->limit;
 	g->limit_due = now + (g->limit ? LIMIT_INTERVAL : PROBE_INTERVAL);
@@ -192,14 +145,15 @@ static void follow_limit(struct gateway *g, u64 now)
 
 void monitor_tick(struct gateway *g, u64 now)
 {
-	const u64 last = max(g->answered_at, g->probed_at);
 	const u64 interval = g->n_conns || g->retention ? PROBE_INTERVAL : IDLE_PROBE_INTERVAL;
+	struct outage *o = &g->outage;
 
-	if (g->probing && !g->no_leader && !g->revoked && now > last + OUTAGE_TIME)
-		report_outage(g);
-	if (!g->probing && (!g->probed_at || now > g->probed_at + interval)) {
-		g->probing = !pbft_mvcc_submit(g->mvcc, &read_status, 0, probed, g);
-		g->probed_at = now;
+	/* The clients of streams with etcd's option "require leader" can try another endpoint. */
+	if (outage_begins(o, now))
+		fail_streams(g, ERR_NO_LEADER);
+	if (!o->probing && (!o->probed_at || now > o->probed_at + interval)) {
+		o->probing = !pbft_mvcc_submit(g->mvcc, &read_status, 0, probed, g);
+		o->probed_at = now;
 		g->probed_revision = g->revision;
 	}
 	notice_new_session(g);

@@ -193,7 +193,7 @@ static void log_refusal(struct call *call, int err)
 
 void call_fail(struct call *call, int err)
 {
-	if (err < 0 && call->conn->g->revoked)
+	if (err < 0 && call->conn->g->outage.revoked)
 		err = -EKEYREVOKED;
 	log_refusal(call, err);
 	if (err == -ETIMEDOUT && call->deadline && now_ns() >= call->deadline) {

@@ -289,7 +289,7 @@ void watch_tick(struct gateway *g, u64 now)
 
 	list_for_each_entry(s, &g->streams, node) {
 		g->progress_due |= s->progress_due;
-		if (g->no_leader || s->paused || now < s->notified_at + g->progress_interval)
+		if (g->outage.no_quorum || s->paused || now < s->notified_at + g->progress_interval)
 			continue;
 		s->notified_at = now;
 		list_for_each_entry(w, &s->watchers, node) {

@@ -106,6 +106,7 @@ void conn_accept(struct gateway *f, int listener)
 			add_conn(f, fd, &peer);
 			continue;
 		}
+		f->refused++;
 		peer_log(&peer, "the connection is refused: the limit of %u connections is reached",
 			 f->conns_max);
 		/* Ignore a failure to send, because we close the connection anyway. */
@@ -305,6 +306,7 @@ static bool next_command(struct conn *c)
 		state = resp_take(&c->resp, c->in, c->in_len, &used);
 		c->in_len -= used;
 		memmove(c->in, c->in + used, c->in_len);
+		c->gateway->commands += state == RESP_COMMAND;
 		if (state == RESP_COMMAND)
 			c->have = true;
 		else if (state == RESP_MORE && !read_in(c))

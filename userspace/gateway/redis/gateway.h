@@ -13,12 +13,16 @@
 
 #include "lib/util/buf.h"
 #include "lib/ops/redis_commands.h"
+#include "lib/util/stream_server.h"
+#include "gateway/common/metrics.h"
+#include "gateway/common/outage.h"
 #include "gateway/common/peer.h"
 #include "resp.h"
 
 struct conn;
 struct cursors;
 struct gateway;
+struct runtime;
 
 /* The replicas' result for a connection's operation. */
 struct answer {
@@ -95,6 +99,18 @@ struct gateway {
 	bool sweep;
 	bool stopping;		/* no further command begins */
 	const char *failed;	/* message of a fatal error, or NULL */
+
+	/* The cluster's health (monitor.c). */
+	struct outage outage;
+	bool probe_sent, order_sent;	/* a probe is outstanding: a read, an ordered one */
+	uint64_t ordering_since;	/* since when /health waits for an ordered probe, or 0 */
+	uint64_t ordered_at;	/* when the last one was answered */
+
+	/* The pages of --listen-metrics, and their counters (pages.c). */
+	struct pbft_server pages;	/* its request is NULL unless it is open */
+	time_t started;
+	uint64_t commands, failures, refused;
+	struct latencies latencies;
 };
 
 /* ---- conn.c ---------------------------------------------------------------------- */
@@ -165,6 +181,26 @@ void local_config(struct conn *c);
 void local_info(struct conn *c);
 void local_quit(struct conn *c);
 void local_reset(struct conn *c);
+
+/* ---- monitor.c ------------------------------------------------------------------- */
+
+/* Record the outcome of an operation, as a pbft_done_fn gets it. */
+void monitor_result(struct gateway *f, int err, uint8_t status, const void *result, uint32_t len);
+/* Probe the cluster if that is due. Call this at least once in PROBE_INTERVAL. */
+void monitor_tick(struct gateway *f, uint64_t now);
+/*
+ * Return 1 if the cluster serves reads and writes, and 0 if it does not. Return -EAGAIN while a
+ * probe has to decide that.
+ */
+int monitor_health(struct gateway *f);
+
+/* ---- pages.c --------------------------------------------------------------------- */
+
+/* Serve the address of --listen-metrics, if there is one. Return false after reporting an error. */
+bool pages_open(struct gateway *f, struct runtime *rt);
+/* Answer the requests that wait for monitor_health(). */
+void pages_retry(struct gateway *f);
+void pages_close(struct gateway *f);
 
 /* ---- multi.c --------------------------------------------------------------------- */
 

@@ -21,6 +21,8 @@ void local_ping(struct conn *c)
 
 	if (c->resp.argc > 2)
 		reply_error(c, "ERR wrong number of arguments for 'ping' command");
+	else if (outage_is_known(&c->gateway->outage))
+		reply_error(c, "MASTERDOWN %s", outage_explain(&c->gateway->outage));
 	else if (command_arg(c, 1, &s, &len))
 		reply_bulk(c, s, len);
 	else
@@ -272,6 +274,7 @@ void local_info(struct conn *c)
 	buf_printf(&text, "\r\n# Replication\r\nrole:master\r\nconnected_slaves:0\r\n");
 	buf_printf(&text, "\r\n# Cluster\r\ncluster_enabled:0\r\n");
 	buf_printf(&text, "\r\n# PBFT\r\n");
+	add_number(&text, "cluster_up", cluster_is_up(&c->gateway->outage));
 	add_number(&text, "view", stats.view);
 	add_number(&text, "operations", stats.completed);
 	add_number(&text, "unordered_reads", stats.reads);

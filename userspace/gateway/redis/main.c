@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
 /* pbft-redis: a gateway for Redis clients. This file has the options and the event loop. */
-#include <pbft/kv.h>
 #include <stdlib.h>
 
 #include "gateway.h"
@@ -15,21 +14,9 @@ static const char usage[] =
 "\n"
 "  -l, --listen WHERE   listen on a loopback [ADDRESS:]PORT or a Unix socket path; may\n"
 "                       be repeated; default 127.0.0.1:6379\n"
+"      --listen-metrics ADDRESS\n"
+"                       serve /health and /metrics by HTTP on [ADDRESS:]PORT\n"
 COMMON_USAGE;
-
-static void probed(void *arg, int err, u8 status, const void *result, u32 len)
-{
-}
-
-/* Follow the cluster's epochs while no command is running: see IDLE_PROBE_INTERVAL. */
-static void probe(struct gateway *f)
-{
-	u8 op[32];
-	const int len = pbft_kv_get(op, sizeof(op), "?", 1);
-
-	if (!pbft_client_outstanding(f->client))
-		pbft_client_read(f->client, op, len, 0, probed, NULL);
-}
 
 static bool has_stopped(const struct gateway *f, const struct runtime *rt)
 {
@@ -38,12 +25,12 @@ static bool has_stopped(const struct gateway *f, const struct runtime *rt)
 
 static int loop(struct gateway *f, struct runtime *rt)
 {
-	u64 probe_at = now_ns() + IDLE_PROBE_INTERVAL;
 	struct epoll_event events[64];
+	u64 tick_at = 0;
 
 	while (!has_stopped(f, rt)) {
 		const u64 deadline = f->sweep ? 0 : pbft_client_deadline(f->client);
-		const u64 timer = rt->stop_by ? now_ns() + LINGER_TIME / 10 : probe_at;
+		const u64 timer = rt->stop_by ? now_ns() + LINGER_TIME / 10 : tick_at;
 		const int n = runtime_wait(rt, events, ARRAY_SIZE(events),
 					   deadline < timer ? deadline : timer);
 
@@ -52,18 +39,22 @@ static int loop(struct gateway *f, struct runtime *rt)
 		for (int i = 0; i < n; i++) {
 			const int listener = runtime_listener(rt, &events[i]);
 
-			if (listener >= 0)
+			if (listener == rt->where.count)
+				pbft_server_poll(&f->pages);
+			else if (listener >= 0)
 				conn_accept(f, rt->listeners[listener]);
 			else if (events[i].data.ptr)
 				conn_event(events[i].data.ptr, events[i].events);
 		}
-		if (now_ns() >= probe_at) {
-			probe(f);
-			probe_at = now_ns() + IDLE_PROBE_INTERVAL;
-		}
 		pbft_client_poll(f->client, 0);
+		if (now_ns() >= tick_at) {
+			monitor_tick(f, now_ns());
+			tick_at = now_ns() + PROBE_INTERVAL;
+		}
+		pages_retry(f);
 		op_send_waiting(f);
 		if (rt->stop_by) {
+			pages_close(f);
 			runtime_stop_listening(rt);
 			conn_drain(f);
 		}
@@ -78,7 +69,7 @@ static int loop(struct gateway *f, struct runtime *rt)
 
 int main(int argc, char **argv)
 {
-	struct gateway f = { .waiting_end = &f.waiting };
+	struct gateway f = { .waiting_end = &f.waiting, .started = time(NULL) };
 	struct runtime rt;
 	const struct opt opts[] = { COMMON_OPTIONS(&rt) };
 	int ret = EXIT_USAGE;
@@ -89,8 +80,11 @@ int main(int argc, char **argv)
 		f.timeout = rt.timeout;
 		f.epoll = rt.epoll;
 		f.conns_max = rt.conns_max;
-		ret = loop(&f, &rt);
+		f.outage = (struct outage){ .client = f.client, .id = rt.login.id, .service = "redis" };
+		if (pages_open(&f, &rt))
+			ret = loop(&f, &rt);
 	}
+	pages_close(&f);
 	/*
 	 * Close the cluster client first, because that runs the callbacks of its outstanding
 	 * operations, which use the connections.

@@ -180,6 +180,9 @@ static void done(void *arg, int err, uint8_t status, const void *result, uint32_
 		f->failed = same_client;
 	if (err == -ECANCELED)	/* the gateway is exiting */
 		return;
+	monitor_result(f, err, status, result, len);
+	latencies_add(&f->latencies, op_now() - c->since);
+	f->failures += !!err;
 	if (c->fd < 0) {
 		f->sweep = true;
 	} else if (err) {
@@ -218,6 +221,7 @@ static void sent(struct conn *c, int err)
 	if (!err)
 		return;
 	c->busy = false;
+	c->gateway->failures++;
 	if (err == -ESTALE)
 		c->gateway->failed = same_client;
 	failed(c, err == -EMSGSIZE ? "ERR a command has at most 60 KiB" :
