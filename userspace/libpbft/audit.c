@@ -1,153 +1,312 @@
 // SPDX-License-Identifier: GPL-2.0
+/*
+ * Passes each reply to the rule of audit_rule.c, whether it arrives before or after the replicas have
+ * agreed. At the agreement, the replies in the slot are judged, and the result is kept in a record for
+ * those that are still to come.
+ *
+ * A healthy cluster should not pay for this. So a late reply is authenticated only if it differs. One
+ * that equals the agreed result can do no harm, whoever has sent it.
+ */
 #include <errno.h>
 
-#include "audit.h"
-#include "client_priv.h"
 #include "lib/health/query.h"
+#include "standing.h"
 
-/* An audit compares the replies to at most this many operations, and ignores later ones. */
-#define OPERATIONS	128
-#define LATE_NS		(200 * NSEC_PER_MSEC)
+/* A table doubles rather than forget a result that a replica has owed for less than Timeout. */
+#define RECORDS_MIN	16
+#define RECORDS_MAX	8192
+#define DOCTOR_WAIT	(200 * NSEC_PER_MSEC)
 
-struct audit {
-	u32 count;
-	/* Replicas whose result did not match the digest that they sent with it. */
-	u64 malformed;
-	struct audited {
-		u8 type;
-		u64 session, t;
-		struct vote votes[PBFT_N_MAX];
-	} op[OPERATIONS];
+struct audit_record {
+	u64 session, t;		/* as in the messages; @t is 0 in an unused record */
+	u64 at;
+	/* Bitmaps of replicas. */
+	u64 awaited;		/* they were asked, and have not answered */
+	u64 equal, wrong;
+	u64 blamed;		/* those of @wrong that have been counted */
+	struct agreed agreed;
 };
+
+/* ---- the tables -------------------------------------------------------------------- */
+
+static bool resize(struct audit_table *table, u32 size)
+{
+	struct audit_record *record = calloc(size, sizeof(*record));
+
+	if (!record)
+		return false;
+	for (u32 i = 0; table->record && i <= table->mask; i++)
+		if (table->record[i].t)
+			record[table->record[i].t & (size - 1)] = table->record[i];
+	free(table->record);
+	table->record = record;
+	table->mask = size - 1;
+	return true;
+}
+
+int pbft_audit_reserve(struct pbft_client *c, u32 n)
+{
+	struct audit *a = &c->audit;
+	struct standing *standing = reallocarray(a->standing, n, sizeof(*standing));
+
+	if (!standing)
+		return -ENOMEM;
+	a->standing = standing;
+	return (a->requests.record || resize(&a->requests, RECORDS_MIN)) &&
+	       (a->reads.record || resize(&a->reads, RECORDS_MIN)) ? 0 : -ENOMEM;
+}
+
+static void clear(struct audit_table *table)
+{
+	memset(table->record, 0, (table->mask + 1) * sizeof(*table->record));
+}
+
+void pbft_audit_new_epoch(struct pbft_client *c)
+{
+	clear(&c->audit.requests);
+	clear(&c->audit.reads);
+	pbft_standing_follow(c);
+}
+
+void pbft_audit_free(struct pbft_client *c)
+{
+	free(c->audit.requests.record);
+	free(c->audit.reads.record);
+	free(c->audit.standing);
+}
+
+/* A replica that answers other operations, but leaves a poll with events unanswered, withholds them. */
+static void retire(struct pbft_client *c, const struct audit_record *r, u64 now)
+{
+	if (r->agreed.class != AUDIT_POLL || pbft_agreed_is_quiet(&r->agreed))
+		return;
+	for_each_replica(i, r->awaited)
+		if (c->peers[i].seen_at > r->at)
+			pbft_standing_incomparable(c, i, RUN_POLLS, now);
+}
+
+static struct audit_record *make_room(struct pbft_client *c, struct audit_table *table, u64 t, u64 now)
+{
+	struct audit_record *r = &table->record[t & table->mask];
+
+	while (unlikely(r->awaited) && r->t != t) {
+		if (now - r->at >= c->cluster->cfg.t_base || table->mask + 1 == RECORDS_MAX ||
+		    !resize(table, 2 * (table->mask + 1))) {
+			retire(c, r, now);
+			break;
+		}
+		r = &table->record[t & table->mask];
+	}
+	return r;
+}
+
+/* ---- judging replies ---------------------------------------------------------------- */
+
+/*
+ * Without unordered reads, a client accepts f + 1 replies. Those are not held against others until
+ * they are a majority. If more than f replicas are faulty, the correct ones would be named otherwise.
+ */
+static bool is_established(const struct pbft_voters *v, u64 equal)
+{
+	return pbft_is_quorum(v, equal) ||
+	       (pbft_has_survivor(v, equal) && 2 * pbft_weight(v, equal) > v->total);
+}
+
+static void blame(struct pbft_client *c, struct audit_record *r, u64 now)
+{
+	const u64 who = r->wrong & ~r->blamed;
+
+	if (likely(!who) || !is_established(&c->voters, r->equal))
+		return;
+	r->blamed = r->wrong;
+	for_each_replica(i, who) {
+		c->audit.standing[i].compared += !(r->equal & BIT_ULL(i));
+		pbft_standing_wrong(c, i, now);
+	}
+}
+
+/* Each operation counts at most once as compared, and once as wrong, for a replica. */
+static void note(struct pbft_client *c, struct audit_record *r, u32 replica, enum verdict verdict,
+		 u64 now)
+{
+	const enum run_kind kind = run_of(r->agreed.class);
+	struct standing *s = &c->audit.standing[replica];
+	const u64 bit = BIT_ULL(replica);
+
+	if (verdict == VERDICT_EQUAL) {
+		s->compared += !((r->equal | r->blamed) & bit);
+		r->equal |= bit;
+	} else if (verdict == VERDICT_WRONG) {
+		r->wrong |= bit;
+	} else if (verdict == VERDICT_INCOMPARABLE && r->awaited & bit) {
+		pbft_standing_incomparable(c, replica, kind, now);
+	}
+	/* To agree that nothing has happened says nothing of a replica's events. */
+	if (s->run[kind].count && (verdict == VERDICT_EQUAL || verdict == VERDICT_WRONG) &&
+	    !pbft_agreed_is_quiet(&r->agreed))
+		s->run[kind].count = 0;
+	r->awaited &= ~bit;
+}
+
+static enum verdict compare_vote(const struct audit_record *r, struct slot *s, const struct vote *v)
+{
+	const struct body *body = pbft_client_find_body(s, &v->digest);
+
+	return pbft_agreed_compare(&r->agreed, v, body && body->bytes.len == v->len ? body->bytes.data : NULL);
+}
+
+void pbft_audit_agreed(struct pbft_client *c, struct slot *s, u64 who, const struct body *body, u64 now)
+{
+	const struct pbft_request *m = request_of(s);
+	const bool read = m->hdr.type == PBFT_READ;
+	const u64 t = pbft_wire_number(c, s);
+	struct audit_record *r = make_room(c, read ? &c->audit.reads : &c->audit.requests, t, now);
+
+	/* A read agrees again with each further reply until its full result arrives. */
+	if (r->t != t || r->session != c->session || !read || !s->read.agreed_at) {
+		r->session = c->session;
+		r->t = t;
+		r->at = now;
+		r->awaited = read ? s->asked : all_replicas(c);
+		r->equal = 0;
+		r->wrong = 0;
+		r->blamed = 0;
+	}
+	pbft_agreed_init(&r->agreed, &c->voters, s, who, body);
+	for (u32 i = 0; i < c->n; i++)
+		if (s->votes[i].given)
+			note(c, r, i, who & BIT_ULL(i) ? VERDICT_EQUAL : compare_vote(r, s, &s->votes[i]), now);
+	if (unlikely(s->retracted.given) && compare_vote(r, s, &s->retracted) == VERDICT_WRONG)
+		r->wrong |= BIT_ULL(s->retracted_by);
+	blame(c, r, now);
+}
+
+void pbft_audit_false_digest(struct pbft_client *c, u32 replica, u64 now)
+{
+	c->audit.standing[replica].compared++;
+	pbft_standing_wrong(c, replica, now);
+}
+
+/* ---- replies after the decision --------------------------------------------------------- */
+
+static struct audit_record *record_for(struct pbft_client *c, const struct pbft_reply *m)
+{
+	const struct audit_table *table = m->hdr.type == PBFT_REPLY ? &c->audit.requests : &c->audit.reads;
+
+	return &table->record[le64_to_cpu(m->t) & table->mask];
+}
+
+static bool is_about(const struct audit_record *r, const struct pbft_reply *m)
+{
+	return r->t && r->t == le64_to_cpu(m->t) && r->session == le64_to_cpu(m->session);
+}
+
+static bool is_too_late(const struct audit_record *r, const struct pbft_reply *m)
+{
+	return r->t > le64_to_cpu(m->t) && r->session == le64_to_cpu(m->session) &&
+	       pbft_status_executed(m->status);
+}
+
+static bool is_same(const struct agreed *a, const struct pbft_reply *m)
+{
+	const u32 len = le32_to_cpu(m->result_len);
+
+	if (m->status != a->status || memcmp(&m->result_digest, &a->digest, sizeof(a->digest)))
+		return false;
+	return m->flags & PBFT_REPLY_DIGEST_ONLY ||
+	       (a->has_bytes && len == a->len && !memcmp(m->result, a->bytes, len));
+}
+
+bool pbft_audit_skims(struct pbft_client *c, const struct pbft_reply *m, u32 sender, u64 now)
+{
+	struct audit_record *r = record_for(c, m);
+
+	if (!is_about(r, m))
+		return !is_too_late(r, m);
+	/* An equal reply may decide whether another is blamed, and then has to be authentic. */
+	if (!is_same(&r->agreed, m) || !is_established(&c->voters, r->equal))
+		return false;
+	note(c, r, sender, VERDICT_EQUAL, now);
+	return true;
+}
+
+void pbft_audit_late(struct pbft_client *c, const struct pbft_reply *m, u32 sender, bool whole, u64 now)
+{
+	struct audit_record *r = record_for(c, m);
+	const u8 *bytes = whole && !(m->flags & PBFT_REPLY_DIGEST_ONLY) ? m->result : NULL;
+	struct pbft_digest real;
+	struct vote v;
+
+	if (!is_about(r, m)) {
+		if (is_too_late(r, m))
+			pbft_standing_incomparable(c, sender, m->hdr.type == PBFT_REPLY ? RUN_ORDERED :
+											  RUN_READS, now);
+		return;
+	}
+	vote_from(&v, m, now);
+	if (bytes && pbft_status_executed(v.status)) {
+		v.len = le32_to_cpu(m->result_len);
+		pbft_result_digest(&real, v.status, bytes, v.len);
+		if (!pbft_digest_eq(&real, &v.digest))
+			r->wrong |= BIT_ULL(sender);
+	}
+	note(c, r, sender, r->wrong & BIT_ULL(sender) ? VERDICT_WRONG :
+			   pbft_agreed_compare(&r->agreed, &v, bytes), now);
+	blame(c, r, now);
+}
+
+static bool awaits_any(const struct audit_table *table)
+{
+	for (u32 i = 0; i <= table->mask; i++)
+		if (table->record[i].awaited)
+			return true;
+	return false;
+}
+
+int pbft_client_await_replies(struct pbft_client *c, u64 wait)
+{
+	const u64 end = expires_at(now_ns(), wait ?: 1) ?: U64_MAX;
+
+	if (!c)
+		return -EINVAL;
+	if (c->transport->calling || c->owed)
+		return -EBUSY;
+	while (awaits_any(&c->audit.requests) || awaits_any(&c->audit.reads)) {
+		const u64 now = now_ns();
+		int ret;
+
+		if (now >= end)
+			return -ETIMEDOUT;
+		pbft_transport_wait(c->transport, end, now);
+		ret = pbft_client_poll(c, 0);
+		if (ret < 0)
+			return ret;
+	}
+	return 0;
+}
+
+/* ---- pbftctl doctor ----------------------------------------------------------------------- */
 
 int pbft_audit_begin(struct pbft_client *c, bool ordered)
 {
-	c->audit = calloc(1, sizeof(*c->audit));
-	c->order_until = ordered ? U64_MAX : 0;
-	return c->audit ? 0 : -ENOMEM;
-}
-
-static struct audited *find_or_add(struct audit *a, const struct pbft_reply *m)
-{
-	const u64 session = le64_to_cpu(m->session), t = le64_to_cpu(m->t);
-	struct audited *op;
-
-	for (op = a->op; op < a->op + a->count; op++)
-		if (op->type == m->hdr.type && op->session == session && op->t == t)
-			return op;
-	if (a->count == OPERATIONS)
-		return NULL;
-	a->count++;
-	op->type = m->hdr.type;
-	op->session = session;
-	op->t = t;
-	return op;
-}
-
-void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
-		      const struct pbft_head *head)
-{
-	const bool read = head->type == PBFT_READ_REPLY;
-	struct pbft_digest real;
-	struct audited *op;
-	struct vote *v;
-
-	/*
-	 * Ignore replies to operations that we never sent. Otherwise a Byzantine replica could fill
-	 * the audit table with invented operations.
-	 */
-	if ((m->status != PBFT_ST_OK && m->status != PBFT_ST_APP_ERROR) ||
-	    le64_to_cpu(m->session) != c->session ||
-	    le64_to_cpu(m->t) > (read ? c->last_read : c->last_sent_t - c->t_offset))
-		return;
-	op = find_or_add(c->audit, m);
-	if (!op)
-		return;
-	v = &op->votes[head->sender];
-	*v = (struct vote){
-		.given = true, .tentative = m->flags & PBFT_REPLY_TENTATIVE, .status = m->status,
-		.view = head->view, .seq = head->seq,
-		.since = read ? head->seq - min(head->seq, (u64)le16_to_cpu(m->same)) : head->seq,
-	};
-	memcpy(&v->digest, &m->result_digest, sizeof(v->digest));
-	if (m->flags & PBFT_REPLY_DIGEST_ONLY)
-		return;
-	pbft_result_digest(&real, m->status, m->result, le32_to_cpu(m->result_len));
-	c->audit->malformed |= (u64)!pbft_digest_eq(&real, &v->digest) << head->sender;
-}
-
-/*
- * Must the replies @v and @w have the same result if both replicas are correct? A read reply is
- * valid for a range of batches, and two read replies must agree if both ranges include batch @seq.
- * The caller has already checked that the range of @v includes @seq.
- */
-static bool comparable(const struct audited *op, const struct vote *v, const struct vote *w,
-		       u64 seq)
-{
-	if (!w->given)
-		return false;
-	if (op->type == PBFT_READ_REPLY)
-		return w->since <= seq && seq <= w->seq;
-	/*
-	 * A tentative reply can be compared only with a reply for the same view and sequence
-	 * number.
-	 */
-	return (!v->tentative && !w->tentative) || (v->view == w->view && v->seq == w->seq);
-}
-
-/*
- * Compare the reply of replica @id with the result that counts as correct. That is a result sent by
- * a quorum, or by more than f replicas that also form a majority. Return 1 if they differ, 0 if
- * they match, or -1 if there is no such result.
- */
-static int check_vote(const struct pbft_client *c, const struct audited *op, u32 id)
-{
-	const struct vote *v = &op->votes[id];
-
-	for (u32 i = 0; v->given && i < c->n; i++) {
-		const struct vote *w = &op->votes[i];
-		const u64 seq = min(v->seq, w->seq);
-		u64 same = 0;
-
-		if (op->type == PBFT_READ_REPLY && seq < v->since)
-			continue;
-		for (u32 j = 0; w->given && j < c->n; j++)
-			same |= (u64)(comparable(op, v, &op->votes[j], seq) &&
-				      pbft_digest_eq(&op->votes[j].digest, &w->digest)) << j;
-		/*
-		 * Treat a result as correct only if a majority sent it. Otherwise two equally large
-		 * groups with different results would both be reported as wrong.
-		 */
-		if (pbft_is_quorum(&c->voters, same) || (pbft_has_survivor(&c->voters, same) &&
-		    2 * pbft_weight(&c->voters, same) > c->voters.total))
-			return !pbft_digest_eq(&v->digest, &w->digest);
+	for (u32 i = 0; i < c->audit.known; i++) {
+		c->audit.standing[i].compared = 0;
+		c->audit.standing[i].wrong = 0;
 	}
-	return -1;
+	c->audit.thorough = true;
+	c->order_until = ordered ? U64_MAX : 0;
+	return 0;
 }
 
 void pbft_audit_end(struct pbft_client *c, struct pbft_audit_result *result)
 {
-	struct audit *a = c->audit;
-	u32 wrong_reads[PBFT_N_MAX] = { 0 };
+	pbft_client_await_replies(c, DOCTOR_WAIT);
+	for (u32 i = 0; i < c->audit.known; i++) {
+		const struct standing *s = &c->audit.standing[i];
 
-	if (!a)
-		return;
-	pbft_client_poll(c, LATE_NS);
-	result->proven |= a->malformed;
-	for (const struct audited *op = a->op; op < a->op + a->count; op++) {
-		for_each_replica(id, all_replicas(c)) {
-			const int wrong = check_vote(c, op, id);
-
-			result->compared[id] += wrong >= 0;
-			result->wrong[id] += wrong > 0;
-			/*
-			 * One wrong read result does not prove a replica faulty, because the read
-			 * may have seen a tentative batch that was rolled back.
-			 */
-			if (wrong > 0 && (op->type == PBFT_REPLY || ++wrong_reads[id] > 1))
-				result->proven |= BIT_ULL(id);
-		}
+		result->compared[i] += s->compared;
+		result->wrong[i] += s->wrong;
+		result->proven |= (u64)!!s->wrong << i;
 	}
-	free(a);
-	c->audit = NULL;
+	c->audit.thorough = false;
 }

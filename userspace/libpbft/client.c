@@ -53,6 +53,8 @@ int pbft_client_reserve(struct pbft_client *c, u32 n)
 
 	if (n <= c->capacity)
 		return 0;
+	if (pbft_audit_reserve(c, n))
+		return -ENOMEM;
 	peers = calloc(n, sizeof(*peers));
 	votes = calloc((size_t)(PBFT_CLIENT_WINDOW + PBFT_READ_SLOTS) * n, sizeof(*votes));
 	if (!peers || !votes) {
@@ -97,6 +99,7 @@ int pbft_client_derive_keys(struct pbft_client *c, const u8 private_key[32])
 	c->wire = c->transport->wire;
 	c->n = c->cluster->n_replicas;
 	pbft_voters_init(&c->voters, &c->cluster->cfg);
+	pbft_audit_new_epoch(c);
 	for (u32 i = 0; !ret && i < c->n; i++)
 		ret = open_peer(c, i, private_key);
 	return ret;
@@ -207,6 +210,7 @@ void pbft_client_free(struct pbft_client *c)
 		pbft_transport_detach(c);
 	}
 	pbft_packer_free(c->packer);
+	pbft_audit_free(c);
 	free_slots(c->slots, PBFT_CLIENT_WINDOW);
 	free_slots(c->reads, c->reads_used);
 	clear_peers(c);
@@ -244,6 +248,7 @@ static void queue(struct pbft_client *c, struct slot *s)
 	s->unchanged_resends = 0;
 	s->body[0].used = false;
 	s->body[1].used = false;
+	s->retracted.given = false;
 	memset(s->votes, 0, c->n * sizeof(*s->votes));
 }
 

@@ -26,6 +26,7 @@
 #include "core/base/subclient.h"
 #include "core/base/wire.h"
 #include "lib/config/resolve.h"
+#include "libpbft/audit.h"
 #include "libpbft/client.h"
 #include "lib/ops/kv.h"
 #include "lib/util/clock.h"
@@ -262,8 +263,7 @@ struct pbft_client {
 	bool held;
 	u64 held_since;
 
-	/* Collects replies to find replicas that send wrong results (audit.h). Usually NULL. */
-	struct audit *audit;
+	struct audit audit;
 	struct pbft_client_stats stats;
 	char explained[1024];	/* the text that pbft_client_explain() returns */
 };
@@ -573,9 +573,23 @@ void pbft_read_judge_replier(struct pbft_client *c, u32 replier, u64 late);
 /* Return those replicas of @among that may be asked for a full result now. */
 u64 pbft_read_repliers(struct pbft_client *c, u64 among, u64 now);
 
-/* audit.c: record an authentic reply, to compare it with those of the other replicas later */
-void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
-		      const struct pbft_head *head);
+/* audit.c */
+/* Make room for the counts of @n replicas. Return 0 or -ENOMEM. */
+int pbft_audit_reserve(struct pbft_client *c, u32 n);
+/* Call this whenever c->cluster has changed. */
+void pbft_audit_new_epoch(struct pbft_client *c);
+void pbft_audit_free(struct pbft_client *c);
+/* The replicas in the bitmap @who agree on the result of @s, which is @body unless that is NULL. */
+void pbft_audit_agreed(struct pbft_client *c, struct slot *s, u64 who, const struct body *body, u64 now);
+/* An authentic reply of @replica has a result that does not match the digest beside it. */
+void pbft_audit_false_digest(struct pbft_client *c, u32 replica, u64 now);
+/*
+ * @m is a reply that no slot awaits, and has not been authenticated. Return true if that is all that
+ * the audit needs of it. Otherwise pass it to pbft_audit_late(), if it is authentic. Only its header
+ * is read there unless @whole is set.
+ */
+bool pbft_audit_skims(struct pbft_client *c, const struct pbft_reply *m, u32 sender, u64 now);
+void pbft_audit_late(struct pbft_client *c, const struct pbft_reply *m, u32 sender, bool whole, u64 now);
 
 /* diagnose.c */
 struct pbft_report;

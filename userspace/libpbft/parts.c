@@ -26,7 +26,7 @@
  */
 struct packer *pbft_packer_needed(struct pbft_client *c)
 {
-	if (c->packer || ++c->backlog < BACKLOG_MIN || c->audit || pbft_is_relay(c->id))
+	if (c->packer || ++c->backlog < BACKLOG_MIN || c->audit.thorough || pbft_is_relay(c->id))
 		return c->packer;
 	c->packer = calloc(1, sizeof(*c->packer));
 	if (c->packer) {

@@ -119,7 +119,7 @@ int pbft_client_read_bulk(struct pbft_client *c, const void *op, u32 len, u64 ti
 	struct slot *s = c->reads + PBFT_CLIENT_READS;
 
 	if (c->reading_bulk == PBFT_BULK_READS || !pbft_transport_claim(c->transport) ||
-	    !may_read(c, len, !c->audit, now_ns()))
+	    !may_read(c, len, !c->audit.thorough, now_ns()))
 		return pbft_client_read(c, op, len, timeout, done, arg);
 	while (s->state != SLOT_FREE)
 		s++;
@@ -136,7 +136,7 @@ int pbft_client_read_packed(struct pbft_client *c, const void *op, u32 len, pbft
 {
 	struct slot *s = pbft_transport_claim(c->transport) ? pbft_client_free_read(c) : NULL;
 
-	if (!s || c->audit || !may_read(c, len, false, now_ns()) ||
+	if (!s || c->audit.thorough || !may_read(c, len, false, now_ns()) ||
 	    !pbft_client_new_read(c, s, SLOT_OPERATION, op, len))
 		return -EAGAIN;
 	s->unordered = true;
@@ -200,7 +200,7 @@ static void order(struct pbft_client *c, struct slot *s)
 static void send_read(struct pbft_client *c, struct slot *s, u64 now)
 {
 	const u64 t_base = c->cluster->cfg.t_base;
-	const bool to_all = !c->read_quorum || s->waits || c->audit || s->t <= READS_TO_ALL ||
+	const bool to_all = !c->read_quorum || s->waits || c->audit.thorough || s->t <= READS_TO_ALL ||
 			    is_bulk(c, s) || now - c->read_all_at >= t_base / 40 ||
 			    now < c->read_all_until;
 
@@ -277,6 +277,8 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 
 	if (s->waits)
 		waiting_read_voted(c, s, t.agreed, now);
+	if (t.agreed)
+		pbft_audit_agreed(c, s, t.agreeing, body, now);
 	if (t.agreed && !s->read.agreed_at) {
 		if (s->read.repeats == s->read.unanswered)
 			record_quorum(c, s, t.agreeing, now);

@@ -336,11 +336,15 @@ static void out_of_order(struct pbft_client *c, struct slot *s, u64 seq, u64 now
 static void decided(struct pbft_client *c, struct slot *s, const struct vote *v,
 		    const struct body *body, u64 now)
 {
-	u32 i;
+	u64 agreeing = 0;
 
-	for (i = 0; i < c->n; i++)
-		c->stats.replies_bad += s->votes[i].given && s->votes[i].status != PBFT_ST_LOGGED &&
-					!votes_match(v, &s->votes[i]);
+	for (u32 i = 0; i < c->n; i++) {
+		if (votes_match(v, &s->votes[i]))
+			agreeing |= BIT_ULL(i);
+		else
+			c->stats.replies_bad += s->votes[i].given && s->votes[i].status != PBFT_ST_LOGGED;
+	}
+	pbft_audit_agreed(c, s, agreeing, body, now);
 	if (body->sender == s->replier)
 		c->peers[s->replier].avoid_until = 0;
 	pbft_client_decided(c, s, now);
@@ -416,7 +420,9 @@ static struct slot *reply_slot(struct pbft_client *c, const struct pbft_reply *m
 	return s;
 }
 
-static bool reply_ok(struct slot *s, const struct pbft_reply *m)
+/* Check the authentic reply @m. @mixed: its fragments may stem from several replies. */
+static bool reply_ok(struct pbft_client *c, struct slot *s, const struct pbft_reply *m, bool mixed,
+		     u64 now)
 {
 	if (m->status == PBFT_ST_LOGGED)
 		return m->hdr.type == PBFT_REPLY && !m->flags &&
@@ -426,7 +432,24 @@ static bool reply_ok(struct slot *s, const struct pbft_reply *m)
 		return false;
 	if (m->flags & PBFT_REPLY_DIGEST_ONLY)
 		return !m->result_len;
-	return m->full_len == m->result_len && body_ok(s, m);
+	if (m->full_len == m->result_len && body_ok(s, m))
+		return true;
+	if (!mixed)
+		pbft_audit_false_digest(c, le32_to_cpu(m->hdr.sender), now);
+	return false;
+}
+
+/* Store the reply @m of replica @sender, in place of its earlier one. */
+static void store_vote(struct slot *s, u32 sender, const struct pbft_reply *m, u64 now)
+{
+	struct vote *v = &s->votes[sender];
+
+	if (unlikely(v->given) && pbft_status_executed(v->status) &&
+	    memcmp(&v->digest, &m->result_digest, sizeof(v->digest))) {
+		s->retracted = *v;
+		s->retracted_by = sender;
+	}
+	vote_from(v, m, now);
 }
 
 static void take_vote(struct pbft_client *c, struct slot *s,
@@ -452,13 +475,7 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	    (head->seq <= s->out_of_order ||
 	     (v->given && v->status != PBFT_ST_OUT_OF_ORDER)))
 		return;
-	v->given = true;
-	v->received_at = now;
-	v->tentative = m->flags & PBFT_REPLY_TENTATIVE;
-	v->status = m->status;
-	v->view = head->view;
-	v->seq = head->seq;
-	memcpy(&v->digest, &m->result_digest, sizeof(v->digest));
+	store_vote(s, head->sender, m, now);
 	if (!(m->flags & PBFT_REPLY_DIGEST_ONLY) && m->status != PBFT_ST_LOGGED)
 		keep_body(c, s, m, head->sender);
 	pbft_client_partly_answered(c, s, now);
@@ -471,10 +488,18 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 		pbft_client_await_body(c, s, now);
 }
 
-/*
- * Most replies arrive after the client has accepted a result. To save time, those are dropped
- * without a MAC check.
- */
+/* Handle a reply to an operation that awaits none any more. Only the audit has a use for it. */
+static bool handle_late_reply(struct pbft_client *c, const struct pbft_reply *m,
+			      const struct pbft_head *head, u64 now)
+{
+	if (pbft_audit_skims(c, m, head->sender, now))
+		return true;
+	if (!authentic(c, m, head, now))
+		return false;
+	pbft_audit_late(c, m, head->sender, true, now);
+	return true;
+}
+
 static bool handle_reply(struct pbft_client *c, const struct pbft_reply *m,
 			 const struct pbft_head *head, u64 now)
 {
@@ -485,8 +510,8 @@ static bool handle_reply(struct pbft_client *c, const struct pbft_reply *m,
 		return pbft_subclient_owner(le32_to_cpu(m->client)) == c->id;
 	s = reply_slot(c, m);
 	if (!s)
-		return true;
-	if (!authentic(c, m, head, now) || !reply_ok(s, m))
+		return handle_late_reply(c, m, head, now);
+	if (!authentic(c, m, head, now) || !reply_ok(c, s, m, false, now))
 		return false;
 	update_view(c, head->sender, head->view, now);
 	if (m->status != PBFT_ST_LOGGED)
@@ -497,20 +522,13 @@ static bool handle_reply(struct pbft_client *c, const struct pbft_reply *m,
 
 /* Take an authentic reply to the read in @s. */
 static bool take_read_reply(struct pbft_client *c, struct slot *s, const struct pbft_reply *m,
-			    const struct pbft_head *head, u64 now)
+			    const struct pbft_head *head, bool mixed, u64 now)
 {
-	struct vote *v = &s->votes[head->sender];
-
-	if (!reply_ok(s, m))
+	if (!reply_ok(c, s, m, mixed, now))
 		return false;
 	update_view(c, head->sender, head->view, now);
 	pbft_client_expire_votes(c, s, now);
-	v->given = true;
-	v->received_at = now;
-	v->status = m->status;
-	v->seq = head->seq;
-	v->since = head->seq - min(head->seq, (u64)le16_to_cpu(m->same));
-	memcpy(&v->digest, &m->result_digest, sizeof(v->digest));
+	store_vote(s, head->sender, m, now);
 	if (!(m->flags & PBFT_REPLY_DIGEST_ONLY))
 		keep_body(c, s, m, head->sender);
 	pbft_client_read_voted(c, s, now);
@@ -531,8 +549,19 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
 		return pbft_subclient_owner(le32_to_cpu(m->client)) == c->id;
 	for (struct slot *s = c->reads; s < c->reads + c->reads_used; s++)
 		if (answers_read(c, s, m))
-			return authentic(c, m, head, now) && take_read_reply(c, s, m, head, now);
-	return true;
+			return authentic(c, m, head, now) && take_read_reply(c, s, m, head, false, now);
+	return handle_late_reply(c, m, head, now);
+}
+
+/* The first fragment of a READ-REPLY that is no longer needed still shows the result's digest. */
+static void handle_late_fragment(struct pbft_client *c, const struct pbft_fragment *m, u32 sender,
+				 u64 now)
+{
+	const struct pbft_reply *reply = (const void *)m->data;
+
+	if (!m->offset && le32_to_cpu(m->hdr.length) >= sizeof(*m) + sizeof(*reply) &&
+	    reply->hdr.type == PBFT_READ_REPLY && le32_to_cpu(reply->client) == c->sender)
+		pbft_audit_late(c, reply, sender, false, now);
 }
 
 /*
@@ -552,8 +581,10 @@ static bool handle_read_fragment(struct pbft_client *c, const struct pbft_fragme
 	       (s->state != SLOT_SENT || s->replier != sender ||
 		pbft_frag_read_tag(c->sender, s->t) != (u16)le64_to_cpu(m->id)))
 		s++;
-	if (s == c->reads + c->reads_used)
+	if (s == c->reads + c->reads_used) {
+		handle_late_fragment(c, m, sender, now);
 		return true;
+	}
 	s->reasm = s->reasm ?: calloc(1, sizeof(*s->reasm));
 	if (!s->reasm)
 		return false;
@@ -565,9 +596,7 @@ static bool handle_read_fragment(struct pbft_client *c, const struct pbft_fragme
 	good = pbft_wire_check(&c->wire, buf->data, buf->len, &head) == PBFT_OK &&
 	       head.sender == sender && head.type == PBFT_READ_REPLY &&
 	       answers_read(c, s, (const void *)buf->data);
-	if (good && c->audit)
-		pbft_audit_reply(c, (const void *)buf->data, &head);
-	good = good && take_read_reply(c, s, (const void *)buf->data, &head, now);
+	good = good && take_read_reply(c, s, (const void *)buf->data, &head, s->read.repeats, now);
 	pbft_buf_put(buf);
 	return good;
 }
@@ -665,10 +694,6 @@ bool pbft_client_handle(struct pbft_client *c, const void *data,
 	client_activate(c);
 	if (head->sender < c->n)
 		c->peers[head->sender].seen_at = now;
-	if (unlikely(c->audit) && (head->type == PBFT_REPLY || head->type == PBFT_READ_REPLY) &&
-	    le32_to_cpu(((const struct pbft_reply *)data)->client) == c->sender &&
-	    authentic(c, data, head, now))
-		pbft_audit_reply(c, data, head);
 	switch (head->type) {
 	case PBFT_REPLY:
 		return handle_reply(c, data, head, now);

@@ -70,6 +70,7 @@ static void reset_slot(struct pbft_client *c, struct slot *s)
 	request_of(s)->hdr.seq = cpu_to_le64(pbft_wire_number(c, s));
 	s->sealed = false;
 	s->body_asked_at = 0;
+	s->retracted.given = false;
 	memset(s->votes, 0, c->n * sizeof(*s->votes));
 }
 

@@ -21,6 +21,7 @@ struct vote {
 	bool tentative;
 	u64 received_at;		/* when this reply last arrived */
 	u8 status;
+	u32 len;		/* of the whole result, as the replica says */
 	u64 view;
 	u64 seq;
 	/*
@@ -156,7 +157,26 @@ struct slot {
 	struct read_progress read;
 	struct pbft_reasm *reasm;	/* a read's fragments from its replier; NULL until needed */
 	struct vote *votes;	/* each replica's reply, indexed by replica id */
+	/* A reply that its sender has replaced by a different one. The audit judges it all the same. */
+	struct vote retracted;
+	u8 retracted_by;
 };
+
+/* Fill in @v from the reply @m. The view of a read and the range of a request mean nothing. */
+static inline void vote_from(struct vote *v, const struct pbft_reply *m, u64 now)
+{
+	const bool read = m->hdr.type == PBFT_READ_REPLY;
+
+	v->given = true;
+	v->tentative = !read && m->flags & PBFT_REPLY_TENTATIVE;
+	v->received_at = now;
+	v->status = m->status;
+	v->len = le32_to_cpu(m->full_len);
+	v->view = read ? 0 : le64_to_cpu(m->hdr.view);
+	v->seq = le64_to_cpu(m->hdr.seq);
+	v->since = v->seq - min(v->seq, (u64)le16_to_cpu(m->same));
+	memcpy(&v->digest, &m->result_digest, sizeof(v->digest));
+}
 
 static inline struct pbft_request *request_of(const struct slot *s)
 {

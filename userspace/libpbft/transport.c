@@ -541,7 +541,7 @@ static void run_iteration(struct pbft_transport *t, u64 now)
 	deactivate_clients(t);
 }
 
-static void wait_for(const struct pbft_transport *t, u64 until, u64 now)
+void pbft_transport_wait(const struct pbft_transport *t, u64 until, u64 now)
 {
 	struct pollfd pfd = { .fd = t->fd, .events = POLLIN };
 	u64 ns = min(until, pbft_transport_deadline(t));
@@ -604,7 +604,7 @@ int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called)
 		 */
 		if (pbft_transport_sweep(t) || count || now >= end)
 			return count;
-		wait_for(t, end, now);
+		pbft_transport_wait(t, end, now);
 		now = now_ns();
 	}
 }

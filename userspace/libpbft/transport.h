@@ -171,6 +171,8 @@ void pbft_transport_detach(struct pbft_client *c);
  * been freed too.
  */
 bool pbft_transport_sweep(struct pbft_transport *t);
+/* Sleep until a datagram arrives or a timer expires, but at most until the time @until. */
+void pbft_transport_wait(const struct pbft_transport *t, u64 until, u64 now);
 /* Run the event loop until a callback increments *@called, or until @wait ns have passed. */
 int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called);
 /*

@@ -149,6 +149,12 @@ enum pbft_reply_status {
 	PBFT_ST_LOGGED = 5,
 };
 
+/* Does this reply status say that the operation was executed, even if it returned an error? */
+static inline bool pbft_status_executed(u8 status)
+{
+	return status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR;
+}
+
 /* PRE-PREPARE, and BATCH, which has the same layout but does not use the header's view. */
 struct pbft_pre_prepare {
 	struct pbft_hdr hdr;

@@ -182,12 +182,6 @@ void pbft_reply_to(struct pbft_core *c, const struct pbft_batch_item *it, u64 se
 void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq, u8 status,
 		  struct pbft_buf *reply);
 
-/* Does this reply status say that the operation was executed, even if it returned an error? */
-static inline bool pbft_status_executed(u8 status)
-{
-	return status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR;
-}
-
 /* logged.c: LOGGED replies, which are sent on commit and before execution */
 void pbft_send_logged(struct pbft_core *c);
 /* Handle a retransmitted request that is committed here but not yet executed. */

@@ -104,6 +104,12 @@ int pbft_client_get_stats(const struct pbft_client *c, struct pbft_client_stats 
 	return 0;
 }
 
+int pbft_client_standing(const struct pbft_client *c, u32 replica, struct pbft_standing *s, size_t size)
+{
+	memset(s, 0, size);
+	return replica ? -ENOENT : 0;
+}
+
 u64 pbft_client_store_limit(struct pbft_client *c)
 {
 	return 0;

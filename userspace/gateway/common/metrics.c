@@ -55,6 +55,27 @@ void metrics_add_latencies(struct buf *out, const char *prefix, const struct lat
 	buf_printf(out, "%s%s_count %llu\n", prefix, name, count);
 }
 
+/* A machine is a host name or an address, and so has no character that a label must escape. */
+static void add_standings(struct buf *out, const struct pbft_client *client)
+{
+	static const struct { const char *name, *help; } metrics[] = {
+		{ "compared_replies_total", "Replies of the replica that could be compared with the others'." },
+		{ "wrong_replies_total", "Replies that prove the replica faulty." },
+		{ "incomparable", "1 while the replica's replies differ, but can never be compared." },
+	};
+	struct pbft_standing s;
+
+	for (u32 m = 0; m < ARRAY_SIZE(metrics); m++) {
+		metrics_describe(out, "pbft_client_", metrics[m].name, type_of(metrics[m].name), metrics[m].help);
+		for (u32 id = 0; !pbft_client_standing(client, id, &s, sizeof(s)); id++) {
+			const unsigned long long values[] = { s.compared, s.wrong, s.incomparable };
+
+			buf_printf(out, "pbft_client_%s{replica=\"%u\",machine=\"%s\"} %llu\n", metrics[m].name,
+				   id, s.machine, values[m]);
+		}
+	}
+}
+
 void metrics_add_client(struct buf *out, const char *prefix, const struct outage *o)
 {
 	struct pbft_client_stats stats = { 0 };
@@ -68,6 +89,7 @@ void metrics_add_client(struct buf *out, const char *prefix, const struct outage
 		    "Operations sent to the replicas again.");
 	metrics_add(out, prefix, "bad_replies_total", stats.replies_bad,
 		    "Replies of replicas that were invalid or contradicted the others.");
+	add_standings(out, o->client);
 }
 
 static void add_usage(struct buf *out, const char *name, double value, const char *help)

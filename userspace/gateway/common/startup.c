@@ -76,14 +76,21 @@ static void report_save(int err, const char *message)
 		report_error("%s", message);
 }
 
+static void report_suspicion(void *arg, u32 replica, const char *message)
+{
+	report_error("%s", message);
+}
+
 static bool open_cluster(struct runtime *rt)
 {
 	struct login *l = &rt->login;
 
 	if (login_cluster(l, &rt->cluster)) {
 		pbft_cluster_on_save(rt->cluster, report_save);
-		if (login_key(l) && login_client(l, rt->cluster, NULL, &rt->client))
+		if (login_key(l) && login_client(l, rt->cluster, NULL, &rt->client)) {
+			pbft_client_on_suspicion(rt->client, report_suspicion, NULL);
 			return true;
+		}
 	}
 	report_error("%s", l->error);
 	return false;

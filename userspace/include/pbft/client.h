@@ -251,6 +251,48 @@ int pbft_client_call_read(struct pbft_client *client, const void *op, uint32_t l
 int pbft_client_call_append(struct pbft_client *client, const void *op, uint32_t len,
 			    uint64_t timeout, uint8_t *status, void **result, uint32_t *result_len);
 
+/* ---- finding faulty replicas ---------------------------------------------- */
+
+#define PBFT_MACHINE_MAX	127
+
+/*
+ * A client compares every reply that it receives with the result on which the other replicas agree.
+ * This is what it has found out about one replica. The counts begin when the client is opened, and
+ * follow the replica if a change of the members gives it another id.
+ */
+struct pbft_standing {
+	uint64_t compared;		/* replies that could be compared */
+	/* Those that no correct replica can have sent. One proves that the replica is faulty. */
+	uint64_t wrong;
+	/* For TimeoutMax and more, its replies have differed in a way that lag could explain. */
+	bool incomparable;
+	char machine[PBFT_MACHINE_MAX + 1];	/* its host name or address in the cluster file */
+};
+
+/*
+ * Copy @size bytes of what @client knows of @replica to @standing; pass sizeof(*standing). Return 0,
+ * or -ENOENT if the client's epoch has no such replica. The ids begin at 0, and have no gaps.
+ */
+int pbft_client_standing(const struct pbft_client *client, uint32_t replica,
+			 struct pbft_standing *standing, size_t size);
+
+/* @message is one line for the program's log. It shows no part of any operation or result. */
+typedef void (*pbft_suspicion_fn)(void *arg, uint32_t replica, const char *message);
+
+/*
+ * Call @fn at the first wrong reply of each replica, and then at most once a minute. The same holds
+ * for a replica whose replies stay incomparable. Of this library, @fn may call only
+ * pbft_client_standing(). By default the program is not told.
+ */
+void pbft_client_on_suspicion(struct pbft_client *client, pbft_suspicion_fn fn, void *arg);
+
+/*
+ * Some replies arrive after their operation has completed. A program that is about to end can wait
+ * for them here, for at most @wait ns, so that they are compared too. Return 0 if none is missing,
+ * -ETIMEDOUT, or -EBUSY if an operation is outstanding.
+ */
+int pbft_client_await_replies(struct pbft_client *client, uint64_t wait);
+
 /* ---- statistics ---------------------------------------------------------- */
 
 struct pbft_client_stats {

@@ -25,11 +25,12 @@ if TYPE_CHECKING:
     from .client import Client
     from .mvcc import (Delete, Event, Get, LeaseStatus, Put, Record, Result, Txn, create_revision,
                        lease_of, mod_revision, value, version)
+    from .standing import Standing
 
 __all__ = ["AsyncClient", "Canceled", "Client", "Compacted", "ConfigurationError", "Delete",
            "Denied", "Error", "Event", "Get", "LeaseNotFound", "LeaseStatus", "LockLost", "Put",
-           "Record", "Refused", "Replaced", "Result", "Timeout", "Txn", "UnexpectedAnswer",
-           "create_revision", "lease_of", "mod_revision", "value", "version"]
+           "Record", "Refused", "Replaced", "Result", "Standing", "Timeout", "Txn",
+           "UnexpectedAnswer", "create_revision", "lease_of", "mod_revision", "value", "version"]
 
 
 def __getattr__(name: str) -> object:
@@ -38,7 +39,8 @@ def __getattr__(name: str) -> object:
     Before Python 3.11, ctypes fails if writable executable memory is denied, as in the
     systemd units.
     """
-    module = {"AsyncClient": ".aio", "Client": ".client"}.get(name, ".mvcc")
+    module = {"AsyncClient": ".aio", "Client": ".client",
+              "Standing": ".standing"}.get(name, ".mvcc")
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(importlib.import_module(module, __name__), name)

@@ -15,6 +15,13 @@ _TIMEOUT_MAX = 10**18                   # ns
 # void done(void *arg, int err, uint8_t status, const void *result, uint32_t len)
 DONE = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_uint8, c_void_p, c_uint32)
 
+
+class StandingStruct(ctypes.Structure):
+    """struct pbft_standing"""
+    _fields_ = [("compared", c_uint64), ("wrong", c_uint64), ("incomparable", c_bool),
+                ("machine", ctypes.c_char * 128)]
+
+
 _SUBMIT = [c_void_p, c_char_p, c_uint32, c_uint64, DONE, c_void_p]
 _FUNCTIONS = {
     "pbft_cluster_open": (c_int, [POINTER(c_void_p), c_char_p, c_char_p, c_size_t]),
@@ -33,6 +40,7 @@ _FUNCTIONS = {
     "pbft_client_fd": (c_int, [c_void_p]),
     "pbft_client_deadline": (c_uint64, [c_void_p]),
     "pbft_client_poll": (c_int, [c_void_p, c_uint64]),
+    "pbft_client_standing": (c_int, [c_void_p, c_uint32, POINTER(StandingStruct), c_size_t]),
     "pbft_client_explain": (c_char_p, [c_void_p, c_int]),
     "pbft_client_strerror": (c_char_p, [c_int]),
     "pbft_kv_refusal": (c_char_p, [c_char_p, c_uint32]),

@@ -11,8 +11,9 @@ from typing import Callable, Optional, Union
 
 from ._bytes import LONG_OPERATION, OPERATION_MAX, printable
 from ._coordinator import Coordinator
-from ._library import DONE, library, nanoseconds
+from ._library import DONE, StandingStruct, library, nanoseconds
 from .errors import Canceled, ConfigurationError, Denied, Error, Refused, Replaced, Timeout
+from .standing import Standing
 
 Path = Union[str, "os.PathLike[str]"]
 Answer = Union[bytes, Error]            # an operation's result, or the exception to raise
@@ -208,6 +209,18 @@ class Session:
             return err
         submit = {Way.READ: lib.pbft_client_read, Way.POLL: lib.pbft_client_long_poll}
         return int(submit.get(request.way, lib.pbft_client_submit)(*arguments))
+
+    def standings(self) -> list[Standing]:
+        """Return what libpbft has counted for each replica."""
+        self.own()
+        if self.closed:
+            raise Canceled("the client is closed")
+        found: list[Standing] = []
+        s = StandingStruct()
+        while not self._lib.pbft_client_standing(self._client, len(found), s, ctypes.sizeof(s)):
+            found.append(Standing(len(found), printable(s.machine), s.compared, s.wrong,
+                                  s.incomparable))
+        return found
 
     def fileno(self) -> int:
         """Return the descriptor to poll for reading."""

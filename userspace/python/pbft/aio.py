@@ -22,6 +22,7 @@ from .aio_handles import AsyncLease, AsyncLock, AsyncWatch
 from .errors import Canceled, Error, Timeout
 from .mvcc import Comparison, Get, LeaseStatus, Record, Result, Txn
 from .mvcc import Request as MvccRequest
+from .standing import Standing
 
 T = TypeVar("T")
 
@@ -74,6 +75,10 @@ class AsyncClient:
     def id(self) -> int:
         """The id of this client in the cluster file."""
         return self._session.id
+
+    def standings(self) -> Sequence[Standing]:
+        """Return for each replica how many of its replies were compared, and were wrong."""
+        return self._session.standings()
 
     # ---- operations of any service
 

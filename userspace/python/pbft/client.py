@@ -24,6 +24,7 @@ from .errors import Canceled, Timeout
 from .handles import Lease, Lock, Watch
 from .mvcc import Comparison, Get, LeaseStatus, Record, Result, Txn
 from .mvcc import Request as MvccRequest
+from .standing import Standing
 
 T = TypeVar("T")
 
@@ -67,6 +68,14 @@ class Client:
     def id(self) -> int:
         """The id of this client in the cluster file."""
         return self._session.id
+
+    def standings(self) -> Sequence[Standing]:
+        """Return for each replica how many of its replies were compared, and were wrong."""
+        with self._lock:
+            self._session.own()
+            if not self._polling:
+                self._turn(0)           # take the replies that came after the last result
+            return self._session.standings()
 
     # ---- operations of any service
 

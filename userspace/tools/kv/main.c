@@ -21,6 +21,8 @@ struct command {
 };
 
 #define ANY	INT_MAX
+/* After its output, a command waits at most this long for the slower replicas, to check them too. */
+#define LAST_REPLIES_WAIT	(20 * NSEC_PER_MSEC)
 
 static const struct command commands[] = {
 	{ "put", 2, 2, cmd_put, "KEY VALUE", "store a value", "FE", false },
@@ -147,6 +149,11 @@ static void report_unsaved(int err, const char *message)
 		report_error("%s", message);
 }
 
+static void report_suspicion(void *arg, u32 replica, const char *message)
+{
+	report_error("%s", message);
+}
+
 /* Open an unregistered client. It has a new key, unless -k or PBFT_KEY names one. */
 static bool open_unregistered(struct tool *t)
 {
@@ -178,6 +185,7 @@ static bool open_client(struct tool *t, const struct command *cmd, bool unregist
 		return open_unregistered(t);
 	if (!login_key(l) || !login_client(l, t->cluster, NULL, cmd->run == cmd_status ? NULL : &t->client))
 		return false;
+	pbft_client_on_suspicion(t->client, report_suspicion, NULL);
 	ret = t->client ? pbft_mvcc_open(&t->mvcc, t->client) : 0;
 	if (ret)
 		snprintf(l->error, sizeof(l->error), "%s", pbft_client_strerror(ret));
@@ -264,6 +272,8 @@ static int run(int argc, char **argv)
 	else
 		report_error("%s", t.login.error);
 	explicit_bzero(t.login.key, sizeof(t.login.key));
+	pbft_output_end();
+	pbft_client_await_replies(t.client, LAST_REPLIES_WAIT);
 	pbft_mvcc_close(t.mvcc);
 	pbft_client_close(t.client);
 	pbft_open_client_free(t.open);

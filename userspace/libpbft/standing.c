@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Counts each replica's wrong and incomparable replies, and reports them to the program. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "standing.h"
+
+/* The first finding on a replica is told at once, and later ones at most once in this time. */
+#define TELL_INTERVAL	(60 * NSEC_PER_SEC)
+/* A run is reported once it has this many replies, and has lasted for TimeoutMax. */
+#define RUN_MIN		32
+
+_Static_assert(PBFT_MACHINE_MAX >= PBFT_HOST_MAX, "a host name must fit");
+
+void pbft_standing_follow(struct pbft_client *c)
+{
+	struct audit *a = &c->audit;
+	struct standing before[PBFT_N_MAX];
+
+	memcpy(before, a->standing, a->known * sizeof(*before));
+	for (u32 i = 0; i < c->n; i++) {
+		const u8 *key = c->cluster->replicas[i].public_key;
+		struct standing *s = &a->standing[i];
+
+		memset(s, 0, sizeof(*s));
+		memcpy(s->public_key, key, sizeof(s->public_key));
+		for (u32 j = 0; j < a->known; j++)
+			if (!memcmp(before[j].public_key, key, sizeof(s->public_key)))
+				*s = before[j];
+	}
+	a->known = c->n;
+}
+
+/* Write the replica's host name or address, as the cluster file has it, without the port. */
+static void machine_of(const struct pbft_client *c, u32 replica, char out[PBFT_MACHINE_MAX + 1])
+{
+	char text[PBFT_ENDPOINT_TEXT_LEN];
+	const char *host = pbft_node_endpoint(text, &c->cluster->replicas[replica]);
+	const char *end = strrchr(host, ':') ?: host;
+	const bool brackets = *host == '[';
+
+	snprintf(out, PBFT_MACHINE_MAX + 1, "%.*s", (int)(end - host) - 2 * brackets, host + brackets);
+}
+
+/* May the program be told again of something that it last heard of at *@told_at? */
+static bool is_news(const struct pbft_client *c, u64 *told_at, u64 now)
+{
+	if (!c->audit.tell || (*told_at && now - *told_at < TELL_INTERVAL))
+		return false;
+	*told_at = now;
+	return true;
+}
+
+static void tell(struct pbft_client *c, u32 replica, const char *finding)
+{
+	char machine[PBFT_MACHINE_MAX + 1], message[512];
+	const bool within = c->transport->calling;
+
+	machine_of(c, replica, machine);
+	snprintf(message, sizeof(message), "warning: replica %u (%s) %s", replica, machine, finding);
+	c->transport->calling = true;
+	c->audit.tell(c->audit.arg, replica, message);
+	c->transport->calling = within;
+}
+
+void pbft_standing_wrong(struct pbft_client *c, u32 replica, u64 now)
+{
+	struct standing *s = &c->audit.standing[replica];
+	char finding[256];
+
+	s->wrong++;
+	if (!is_news(c, &s->wrong_told_at, now))
+		return;
+	snprintf(finding, sizeof(finding),
+		 "contradicted the other replicas in %llu of %llu replies: it is broken into or damaged; see \"A replica was broken into\" in the manual",
+		 (unsigned long long)s->wrong, (unsigned long long)s->compared);
+	tell(c, replica, finding);
+}
+
+static bool is_endless(const struct pbft_client *c, const struct incomparable_run *run, u64 now)
+{
+	return run->count >= RUN_MIN && run->last_at - run->first_at >= c->cluster->cfg.t_max &&
+	       still_counts(c, run->last_at, now);
+}
+
+void pbft_standing_incomparable(struct pbft_client *c, u32 replica, enum run_kind kind, u64 now)
+{
+	static const char *const operations[RUN_KINDS] = { "writes", "reads", "watches" };
+	struct standing *s = &c->audit.standing[replica];
+	struct incomparable_run *run = &s->run[kind];
+	char finding[256];
+
+	if (!run->count)
+		run->first_at = now;
+	run->count += run->count < U32_MAX;
+	run->last_at = now;
+	if (!is_endless(c, run, now) || !is_news(c, &s->incomparable_told_at, now))
+		return;
+	snprintf(finding, sizeof(finding),
+		 "cannot be checked: for %llu s, none of its replies to %u %s could be compared with the others'; it lags all the time, or it hides",
+		 (unsigned long long)((now - run->first_at) / NSEC_PER_SEC), run->count,
+		 operations[kind]);
+	tell(c, replica, finding);
+}
+
+void pbft_client_on_suspicion(struct pbft_client *c, pbft_suspicion_fn fn, void *arg)
+{
+	if (!c)
+		return;
+	c->audit.tell = fn;
+	c->audit.arg = arg;
+}
+
+int pbft_client_standing(const struct pbft_client *c, u32 replica, struct pbft_standing *standing,
+			 size_t size)
+{
+	struct pbft_standing all = { 0 };
+	const struct standing *s;
+
+	if (!c || !standing)
+		return -EINVAL;
+	if (replica >= c->audit.known)
+		return -ENOENT;
+	s = &c->audit.standing[replica];
+	all.compared = s->compared;
+	all.wrong = s->wrong;
+	for (u32 kind = 0; kind < RUN_KINDS; kind++)
+		all.incomparable |= is_endless(c, &s->run[kind], now_ns());
+	machine_of(c, replica, all.machine);
+	memset(standing, 0, size);
+	memcpy(standing, &all, min(size, sizeof(all)));
+	return 0;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* What a client knows of each replica's replies, and how it tells the program. */
+#ifndef PBFT_LIBPBFT_STANDING_H
+#define PBFT_LIBPBFT_STANDING_H
+
+#include "audit_rule.h"
+#include "client_priv.h"
+
+/* A replica could be truthful in one kind of operation and hide in another, so each has its own run. */
+enum run_kind { RUN_ORDERED, RUN_READS, RUN_POLLS, RUN_KINDS };
+
+/* The consecutive replies of a replica that have been neither equal nor provably wrong. */
+struct incomparable_run {
+	u32 count;
+	u64 first_at, last_at;
+};
+
+struct standing {
+	u8 public_key[32];	/* the counts follow the replica when its id changes */
+	u64 compared, wrong;
+	u64 wrong_told_at, incomparable_told_at;
+	struct incomparable_run run[RUN_KINDS];
+};
+
+static inline enum run_kind run_of(enum audit_class class)
+{
+	return class == AUDIT_ORDERED ? RUN_ORDERED : class == AUDIT_POLL ? RUN_POLLS : RUN_READS;
+}
+
+/* Assign the counts to the replicas of the client's new epoch. */
+void pbft_standing_follow(struct pbft_client *c);
+/* Count a reply that proves @replica faulty. */
+void pbft_standing_wrong(struct pbft_client *c, u32 replica, u64 now);
+/* Count a reply of @replica that should have been comparable, and was not. */
+void pbft_standing_incomparable(struct pbft_client *c, u32 replica, enum run_kind kind, u64 now);
+
+#endif /* PBFT_LIBPBFT_STANDING_H */
