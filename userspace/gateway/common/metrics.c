@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <dirent.h>
+#include <linux/kernel.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
