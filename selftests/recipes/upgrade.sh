@@ -24,6 +24,8 @@ boot "$old"
 follow start/install.rst 'Start the cluster'
 check_is "all replicas have $old_version" "$(on m1 pbftctl cluster | grep -c " $old_version user")" 4
 check_is "four daemons of that release run" "$(daemons "$old")" 4
+examines() { "$bin/pbftctl" doctor --time 1 >found && ! grep -q 'Not checked: the results' found; }
+check "this tree's doctor examines them from the workstation" within 120 examines
 write_keys &
 writer=$!
 within 120 [ -s written ] || bail "the client does not write"

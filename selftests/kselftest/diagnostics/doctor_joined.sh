@@ -32,6 +32,14 @@ done
 check "doctor takes the directory of join --dir for a kernel replica" wait_until well || exit 1
 check "that replica is an instance in the kernel" wait_kernel 0 --voting
 
+from_workstation()
+{
+	in_ns c pbftctl doctor -c cluster/cluster.conf --time 1 >"$T/doctor.log" 2>&1 &&
+		! grep -q 'Not checked: the results' "$T/doctor.log" &&
+		in_ns c pbftctl cluster -c cluster/cluster.conf | grep -q '^ 0.* voting .* kernel$'
+}
+check "doctor and cluster examine that replica with only a client's files" wait_until from_workstation
+
 # ---- an instance that is down
 
 in_ns 0 pbftctl down "$NAME"

@@ -61,8 +61,8 @@ for command in 'put first 2' 'put --logged first 2' 'cas first 1 2' 'del first' 
 	check "$command names the role and the permission" exits 3 'denied.*tenant.* write' quiet $command
 done
 check "lock names the role" exits 3 'denied.*tenant' as lock first -- true
-unchecked() { ctl doctor "$(db 0)" --time 1 -k own/client.key; grep -q 'may read everything' out; }
-check "doctor says that this key cannot check results" within 120 unchecked
+unchecked() { ctl doctor "$(db 0)" --time 1 -k own/client.key; grep -q 'keys that the role tenant may not read' out; }
+check "doctor says that this key cannot check all results" within 120 unchecked
 
 app --backup dump >expected && votes 0 && stop 0
 pbftd --dump-records --backup --db "$(db 0)" | cmp - expected

@@ -68,8 +68,9 @@ run 2 "$old" --genesis
 run 3 "$new" --genesis
 check "two old and two new replicas serve with an old primary" put old-primary
 check "all four replicas catch up under the old primary" together 3
-both_noted() { "$new/pbftctl" doctor ./db.1 --time 1 >found && [ "$(grep -c '^note .*too old' found)" = 2 ]; }
-check "doctor notes the old replicas, and finds nothing wrong" within 120 both_noted
+both_noted() { "$new/pbftctl" doctor "$@" --time 1 >found && [ "$(grep -c '^note .*too old' found)" = 2 ]; }
+check "doctor notes the old replicas, and finds nothing wrong" within 120 both_noted ./db.1
+check "so it does as a client" within 120 both_noted -c cluster.conf -k keys/client-103.key
 end KILL 0
 check "after the old primary is killed, a new one serves with one old backup" put new-primary
 run 0 "$old"

@@ -97,5 +97,9 @@ struct standby_row {
  * print_verdict()'s line, or all that in JSON. @standbys is NULL if they are not known.
  */
 void print_health(const struct pbft_health *h, const struct standby_row *standbys, u32 count);
+/* The parts of print_health(), for a caller that has more to say. */
+void print_health_rows(const struct pbft_health *h, const struct standby_row *standbys, u32 count);
+struct json_object *health_json(const struct pbft_health *h, const struct standby_row *standbys,
+				u32 count);
 
 #endif /* PBFT_LIB_CLI_CLI_H */

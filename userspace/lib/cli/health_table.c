@@ -149,26 +149,27 @@ static void print_standby(const struct standby_row *s, u32 id, int width)
 	putchar('\n');
 }
 
-void print_health(const struct pbft_health *h, const struct standby_row *standbys, u32 count)
+struct json_object *health_json(const struct pbft_health *h, const struct standby_row *standbys,
+				u32 count)
 {
-	struct json_object *o, *list;
+	struct json_object *o = verdict_json(h), *list = json_object_new_array();
+
+	put_json(o, "replicas", list);
+	for (u32 i = 0; i < h->replicas; i++)
+		json_object_array_add(list, member_json(h, i));
+	if (standbys) {
+		list = json_object_new_array();
+		put_json(o, "standbys", list);
+	}
+	for (u32 i = 0; i < count; i++)
+		json_object_array_add(list, standby_json(&standbys[i], h->replicas + i));
+	return o;
+}
+
+void print_health_rows(const struct pbft_health *h, const struct standby_row *standbys, u32 count)
+{
 	size_t width = 0;
 
-	if (wants_json) {
-		o = verdict_json(h);
-		list = json_object_new_array();
-		put_json(o, "replicas", list);
-		for (u32 i = 0; i < h->replicas; i++)
-			json_object_array_add(list, member_json(h, i));
-		if (standbys) {
-			list = json_object_new_array();
-			put_json(o, "standbys", list);
-		}
-		for (u32 i = 0; i < count; i++)
-			json_object_array_add(list, standby_json(&standbys[i], h->replicas + i));
-		print_json(o);
-		return;
-	}
 	for (u32 i = 0; i < h->replicas; i++)
 		if (strlen(h->member[i].address) > width)
 			width = strlen(h->member[i].address);
@@ -181,5 +182,14 @@ void print_health(const struct pbft_health *h, const struct standby_row *standby
 		print_member(h, i, width);
 	for (u32 i = 0; i < count; i++)
 		print_standby(&standbys[i], h->replicas + i, width);
+}
+
+void print_health(const struct pbft_health *h, const struct standby_row *standbys, u32 count)
+{
+	if (wants_json) {
+		print_json(health_json(h, standbys, count));
+		return;
+	}
+	print_health_rows(h, standbys, count);
 	print_verdict(h);
 }

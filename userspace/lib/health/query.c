@@ -265,12 +265,32 @@ static void member_of(const struct pbft_health_query *s, u32 id, struct pbft_mem
 	pbft_health_text(m->release, seen->report.release, sizeof(seen->report.release));
 }
 
+static u64 members_taking_part(const struct pbft_health *h)
+{
+	u64 set = 0;
+
+	for (u32 i = 0; i < h->replicas; i++)
+		if (h->member[i].state == PBFT_MEMBER_VOTING || h->member[i].state == PBFT_MEMBER_HEARD)
+			set |= BIT_ULL(i);
+	return set;
+}
+
+void pbft_health_discount(struct pbft_health *h, const struct pbft_cluster *c, u64 faulty)
+{
+	const struct pbft_voters *v = PBFT_VOTERS(&c->cfg);
+	const u64 sound = members_taking_part(h) & ~faulty;
+	const u32 faults = v->faults - min(v->faults, pbft_weight(v, faulty));
+
+	h->spare = h->works && pbft_is_quorum(v, sound) ?
+		   pbft_any_within(v, sound, min(pbft_weight(v, sound) - v->quorum, faults)) : 0;
+}
+
 void pbft_health_summarize(const struct pbft_health_query *s, const struct pbft_cluster *c,
 			   struct pbft_health *h)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&c->cfg);
 	char where[PBFT_ENDPOINT_TEXT_LEN];
-	u64 taking_part = 0, moving = 0;
+	u64 taking_part, moving = 0;
 
 	memset(h, 0, sizeof(*h));
 	h->replicas = s->n;
@@ -281,17 +301,14 @@ void pbft_health_summarize(const struct pbft_health_query *s, const struct pbft_
 		snprintf(m->address, sizeof(m->address), "%.*s", (int)sizeof(m->address) - 1,
 			 pbft_node_endpoint(where, &c->replicas[i]));
 		member_of(s, i, m);
-		taking_part |=
-			(u64)(m->state == PBFT_MEMBER_VOTING || m->state == PBFT_MEMBER_HEARD) << i;
 		moving |= (u64)(m->answered && pbft_health_progressing(s, i)) << i;
 	}
+	taking_part = members_taking_part(h);
 	h->taking_part = hweight64(taking_part);
 	h->weight_total = v->total;
 	h->weight_quorum = v->quorum;
 	h->weight_taking_part = pbft_weight(v, taking_part);
 	h->works = pbft_is_quorum(v, taking_part) &&
 		   (moving == pbft_health_answered(s) || pbft_has_survivor(v, moving));
-	if (h->works)
-		h->spare = pbft_any_within(v, taking_part,
-					   min(h->weight_taking_part - v->quorum, v->faults));
+	pbft_health_discount(h, c, 0);
 }

@@ -128,5 +128,7 @@ const char *pbft_phase_name(enum pbft_nl_phase phase);
 
 void pbft_health_summarize(const struct pbft_health_query *s, const struct pbft_cluster *c,
 			   struct pbft_health *health);
+/* Lower health->spare, because the replicas in @faulty have failed although they take part. */
+void pbft_health_discount(struct pbft_health *health, const struct pbft_cluster *c, u64 faulty);
 
 #endif /* PBFT_LIB_HEALTH_QUERY_H */

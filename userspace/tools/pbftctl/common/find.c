@@ -112,7 +112,7 @@ const char *control_path(const char *name)
 static int no_module(const struct command *cmd, const char *err, int rc)
 {
 	return failed(cmd, "%s%s", err, rc != -ENOENT ? "" :
-		      " If no replica runs on this machine, run the command on one that has a replica. A userspace replica is named by the path of its database, such as ./db");
+		      " If no replica runs on this machine, run the command on one that has a replica; doctor and cluster also work with a client's -c FILE and -k FILE. A userspace replica is named by the path of its database, such as ./db");
 }
 
 static int connect_replica(const struct command *cmd, const char *name, bool events,
@@ -200,6 +200,11 @@ static bool any_replica(void)
 	return any;
 }
 
+bool no_replica_here(void)
+{
+	return !only_service() && !any_replica();
+}
+
 int default_instance(const struct command *cmd, const char **name)
 {
 	static char only[PBFT_NAME_MAX + 1];
@@ -215,7 +220,7 @@ int default_instance(const struct command *cmd, const char **name)
 	if (get_all(cmd, &list))
 		return EXIT_FAILED;
 	if (!list)
-		rc = failed(cmd, "no replica is found here: name a userspace replica by the path of its database");
+		rc = failed(cmd, "no replica is found here: name a userspace replica by the path of its database; doctor and cluster also work with a client's -c FILE and -k FILE");
 	else if (list->next)
 		rc = usage_error(cmd, "there are several replicas, such as %s and %s: name one",
 				 list->st.name, list->next->st.name);

@@ -9,6 +9,8 @@
 #include "lib/netlink/netlink.h"
 #include "lib/status/json.h"
 
+#define DEFAULT_DIRECTORY	"cluster"
+
 enum exit_status {
 	EXIT_OK = 0,
 	EXIT_FAILED = 1,
@@ -109,6 +111,8 @@ int open_events(const struct command *cmd, const char *name, struct pbft_nl **nl
  * systemd services.
  */
 int get_all(const struct command *cmd, struct pbft_nl_instance **list);
+/* Do we see no replica on this machine, not even one that waits or has failed? */
+bool no_replica_here(void);
 /* If *@name is NULL, set it to the only replica on this machine. */
 int default_instance(const struct command *cmd, const char **name);
 /* Return the control socket for @name, valid until the next call, or NULL for a kernel instance. */

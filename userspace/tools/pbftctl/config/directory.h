@@ -9,7 +9,6 @@
 
 #include "tools/pbftctl/common/pbftctl.h"
 
-#define DEFAULT_DIRECTORY	"cluster"
 #define CLIENTS_BUNDLE		"clients.bundle"
 
 /*

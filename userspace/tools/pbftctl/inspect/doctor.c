@@ -47,34 +47,24 @@ void finding(struct doctor *d, enum severity level, const char *code, u32 replic
 		d->unhealthy |= BIT_ULL(replica);
 }
 
-void unchecked(struct doctor *d, const char *code, const char *fmt, ...)
-{
-	struct json_object *o = json_object_new_object();
-	char text[1024];
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(text, sizeof(text), fmt, ap);
-	va_end(ap);
-	put_string(o, "code", code);
-	put_string(o, "what", text);
-	json_object_array_add(d->unchecked, o);
-}
-
 const char *replacement_text(char text[REPLACEMENT_MAX], const struct doctor *d, u32 id)
 {
 	if (!d->admins)
 		return "Then replace it by a machine with a new key, in a new Epoch.";
 	snprintf(text, REPLACEMENT_MAX,
-		 "Then replace it with \"pbftctl invite MACHINE --replace %u\".", id);
+		 "Then replace it with \"pbftctl invite MACHINE --replace %u\", as \"A replica was broken into\" in the manual describes.",
+		 id);
 	return text;
 }
 
 static void whole_cluster(struct doctor *d)
 {
 	const struct pbft_health *h = &d->v->health;
-	const struct pbft_voters *v = PBFT_VOTERS(&d->v->in->cluster.cfg);
-	const u64 views = REPORTED(d->s, d->s->self, hdr.view) - d->v->in->st.view;
+	const struct pbft_voters *v = PBFT_VOTERS(&d->v->cluster->cfg);
+	/* The replica whose word counts: the local one, or else one in the most common view. */
+	const u32 by = d->here ? d->s->self : pbft_health_plurality(d->s, REPORTED_AT(hdr.view));
+	const u64 view = REPORTED(d->s, by, hdr.view);
+	const u64 views = view - min(view, d->here ? d->v->in->st.view : d->v->of[by].first_view);
 	u64 missing = 0;
 
 	for (u32 i = 0; i < h->replicas; i++)
@@ -84,18 +74,18 @@ static void whole_cluster(struct doctor *d)
 		finding(d, PROBLEM, "views", WHOLE_CLUSTER,
 			"The view has changed %" PRIu64 " times during this check.\nIf nothing else is wrong, Timeout is too short for the load: raise it %s.",
 			views, SET_BY(d, "Timeout=TIME"));
-	if (h->works || h->member[d->s->self].state == PBFT_MEMBER_CUT_OFF)
+	if (h->works || (d->here && h->member[by].state == PBFT_MEMBER_CUT_OFF))
 		return;
 	if (h->weight_taking_part < h->weight_quorum)
 		finding(d, PROBLEM, "quorum", WHOLE_CLUSTER,
-			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of %s. If their disks are lost, stop this replica, and make a new cluster from its state with \"pbftctl snapshot save\" and \"pbftctl init --from\".",
+			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of %s. If their disks are lost, stop %s replica, and make a new cluster from its state with \"pbftctl snapshot save\" and \"pbftctl init --from\".",
 			REPLICAS(missing), h->weight_quorum - h->weight_taking_part,
-			pbft_weighted(v) ? "their weight" : "them");
+			pbft_weighted(v) ? "their weight" : "them", d->here ? "this" : "a remaining");
 	else if (!d->split)
 		finding(d, PROBLEM, "standstill", WHOLE_CLUSTER,
-			"Nothing was committed here for %s.\nIf nothing else is wrong, the replicas replace their primary, replica %u, after the timeout.",
-			duration_text(REPORTED(d->s, d->s->self, since_commit)).s,
-			(u32)(REPORTED(d->s, d->s->self, hdr.view) % d->s->n));
+			"Nothing was committed%s for %s.\nIf nothing else is wrong, the replicas replace their primary, replica %u, after the timeout.",
+			d->here ? " here" : "", duration_text(REPORTED(d->s, by, since_commit)).s,
+			(u32)(view % d->s->n));
 }
 
 static void print_finding(enum severity level, struct json_object *o)
@@ -113,31 +103,22 @@ static bool has_findings(const struct doctor *d)
 	       json_object_array_length(d->found[WARNING]);
 }
 
-static void print_unchecked(const struct doctor *d)
-{
-	const size_t count = json_object_array_length(d->unchecked);
-
-	if (!has_findings(d))
-		puts(count ? "Nothing is wrong in what was checked." : "Nothing is wrong.");
-	for (size_t i = 0; i < count; i++) {
-		struct json_object *o = json_object_array_get_idx(d->unchecked, i);
-
-		printf("Not checked: %s.\n", json_object_get_string(json_object_object_get(o, "what")));
-	}
-}
-
 /* The order matters, because later checks use what earlier ones have found. */
 static void run_checks(struct doctor *d)
 {
-	doctor_fetch_daemons(d);
+	if (d->here)
+		doctor_fetch_daemons(d);
 	doctor_services(d);
 	doctor_members(d);
 	doctor_paths(d);
 	doctor_settings(d);
 	doctor_replicas(d);
-	doctor_daemons(d);
+	if (d->here)
+		doctor_daemons(d);
 	whole_cluster(d);
 	doctor_results(d);
+	if (!d->here)
+		doctor_as_client(d);
 	doctor_logs(d, has_findings(d));
 }
 
@@ -172,7 +153,10 @@ static int doctor_end(struct doctor *d, const struct pbft_health *health)
 	if (wants_json) {
 		print_json(all);
 	} else {
-		print_unchecked(d);
+		if (!wrong)
+			puts(json_object_array_length(d->unchecked) ?
+			     "Nothing is wrong in what was checked." : "Nothing is wrong.");
+		print_unchecked(d->unchecked);
 		if (health)
 			print_verdict(health);
 		json_object_put(all);
@@ -183,18 +167,22 @@ static int doctor_end(struct doctor *d, const struct pbft_health *health)
 	return health && !health->works ? EXIT_STALLED : wrong ? EXIT_FINDINGS : EXIT_OK;
 }
 
-static int examine(const struct probe *v, const char *key_path, const char *operation)
+static int examine(struct doctor *d, struct probe *v)
 {
-	struct doctor d = {
-		.v = v, .s = &v->s, .answered = pbft_health_answered(&v->s),
-		.others = U64_MAX >> (64 - v->s.n) & ~BIT_ULL(v->s.self),
-		.elapsed = now_ns() - v->began, .key_path = key_path, .operation = operation,
-		.admins = pbft_cluster_has_member_clients(&v->in->cluster),
-	};
-
-	doctor_begin(&d);
-	run_checks(&d);
-	return doctor_end(&d, &v->health);
+	d->v = v;
+	d->s = &v->s;
+	d->answered = pbft_health_answered(&v->s);
+	d->here = v->querier ? 0 : BIT_ULL(v->s.self);
+	d->others = U64_MAX >> (64 - v->s.n) & ~d->here;
+	d->elapsed = now_ns() - v->began;
+	d->admins = probe_has_admins(v);
+	doctor_begin(d);
+	if (d->answered || d->here)
+		run_checks(d);
+	else
+		doctor_no_answer(d);
+	pbft_health_discount(&v->health, v->cluster, d->faulty);
+	return doctor_end(d, &v->health);
 }
 
 static int examine_daemon(const struct pbft_activity *a)
@@ -256,14 +244,27 @@ static void print_last_error(const struct command *cmd, const char *name)
 	free(data);
 }
 
+static int examine_as_client(const struct command *cmd, struct doctor *d, const char *name, u64 ns)
+{
+	struct probe v;
+	const int rc = probe_begin_as_client(&v, cmd, name, d->login) ?: probe_for(&v, ns, false) ?:
+		       examine(d, &v);
+
+	probe_end(&v);
+	return rc;
+}
+
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	const char *name = NULL, *key = NULL, *operation = NULL;
+	struct login login = { 0 };
+	struct doctor d = { .login = &login };
+	const char *name = NULL;
 	u64 ns = TIME_DEFAULT;
 	const struct opt opts[] = {
 		{ .name = "time", .number = &ns, .range = SECONDS(NSEC_PER_SEC, TIME_MAX) },
-		{ .name = "key", .letter = 'k', .value = &key },
-		{ .name = "operation", .value = &operation },
+		{ .name = "cluster", .letter = 'c', .value = &login.cluster_file },
+		{ .name = "key", .letter = 'k', .value = &login.key_file },
+		{ .name = "operation", .value = &d.operation },
 	};
 	struct pbft_activity activity;
 	struct probe v;
@@ -271,7 +272,10 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1))
 		return EXIT_USAGE;
+	d.key_given = login.key_file;
 	pbft_control_timeout = CONTROL_TIMEOUT;
+	if (probes_as_client(name, &login))
+		return examine_as_client(cmd, &d, name, ns);
 	rc = default_instance(cmd, &name);
 	if (rc)
 		return rc;
@@ -281,24 +285,25 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (rc)
 		print_last_error(cmd, name);
 	v.each_round = doctor_wake_daemons;
-	rc = rc ?: probe_for(&v, ns, false) ?: examine(&v, key, operation);
+	rc = rc ?: probe_for(&v, ns, false) ?: examine(&d, &v);
 	probe_end(&v);
 	return rc;
 }
 
 const struct command cmd_doctor = {
 	.name = "doctor",
-	.args = "[NAME] [--time SECONDS] [-k FILE] [--operation TEXT] [--json]",
+	.args = "[NAME] [--time SECONDS] [-c CLUSTERFILE] [-k FILE] [--operation TEXT] [--json]",
 	.summary = "Diagnose present and impending problems of the cluster, and suggest fixes.",
 	.help =
 	"Examines this replica, and queries all other replicas through it. If the daemon runs\n"
 	"no replica, this reports why. NAME may be the directory of pbftctl join --dir.\n"
-	"  --time SECONDS  how long to observe; default 5, at least 1\n"
-	"  -k, --key FILE  a client's key, to compare the results that the replicas return;\n"
-	"                  default: the key that pbft-kv uses, if there is one\n"
-	"  --operation TEXT  a read-only request to send, if you run a service of your own\n"
-	"  --json          print one JSON object, in which each finding has a code\n"
+	"With a client's key, it also compares the results that the replicas return.\n"
+	PROBE_HELP
+	"  --time SECONDS      how long to observe; default 5, at least 1\n"
+	"  --operation TEXT    a read-only request to send, if you run a service of your own\n"
+	"  --json              print one JSON object, in which each finding has a code\n"
 	"Exit status: 0 no problems found; 4 problems found, but the cluster works or\n"
-	"was not examined; 5 the cluster is stalled; 1 this replica cannot be queried.\n",
+	"was not examined; 5 the cluster is stalled, or no replica answers; 1 this replica\n"
+	"cannot be queried, or a file is wrong.\n",
 	.run = run,
 };

@@ -20,12 +20,15 @@ enum severity {
 #define WHOLE_CLUSTER	PBFT_N_MAX
 
 struct doctor {
-	const struct probe *v;
+	struct probe *v;
 	const struct pbft_health_query *s;
-	/* Bitmaps of the voters that have answered, and of all voters but the local one. */
-	u64 answered, others;
+	u64 answered;			/* bitmap of the voters that have answered */
+	/* Bitmaps of the local voter, which is empty if we ask as a client, and of the others. */
+	u64 here, others;
 	u64 elapsed;			/* ns since the health queries began */
-	const char *key_path, *operation;	/* the values of -k and --operation, or NULL */
+	struct login *login;
+	bool key_given;			/* by -k, so that no application uses that key */
+	const char *operation;		/* the value of --operation, or NULL */
 	bool admins;			/* only pbftctl change can alter the cluster file */
 
 	/* All daemons' reports, or NULL if the local daemon has not answered. */
@@ -36,6 +39,8 @@ struct doctor {
 	bool split;			/* no quorum of voters reports the same state digest */
 	/* Bitmap of the voters to or from which datagrams are lost. */
 	u64 lossy;
+	/* Bitmap of the voters that are proven to send wrong results or contradictory messages. */
+	u64 faulty;
 
 	u64 unhealthy;			/* bitmap of the members that have a problem or warning */
 	/* JSON arrays of the findings, and of the checks that could not be made. */
@@ -70,7 +75,7 @@ static inline bool is_service(const struct doctor *d, const char *name)
 
 static inline u64 voters_of(const struct doctor *d)
 {
-	return d->others | BIT_ULL(d->s->self);
+	return d->others | d->here;
 }
 
 /*
@@ -81,15 +86,14 @@ void finding(struct doctor *d, enum severity level, const char *code, u32 replic
 	     const char *fmt, ...) __attribute__((format(printf, 5, 6)));
 
 /* Record something that could not be checked, and the reason. */
-void unchecked(struct doctor *d, const char *code, const char *fmt, ...)
-	__attribute__((format(printf, 3, 4)));
+#define unchecked(d, ...)	add_unchecked((d)->unchecked, __VA_ARGS__)
 
 #define SAME_FILE	"Give all replicas the same cluster file, and restart the one that had another. Only if it then refuses its journal, and the cluster works without it, move that journal away and start it without --genesis."
 /* How a key of [Cluster] is set on all nodes. @setting is a literal, such as "Mtu=BYTES". */
 #define SET_BY(d, setting) \
 	((d)->admins ? "with \"pbftctl change set " setting "\"" : "in the cluster file of each node")
 
-#define REPLACEMENT_MAX	80
+#define REPLACEMENT_MAX	160
 /* The advice for replica @id after it has been taken down, because its key cannot be trusted. */
 const char *replacement_text(char text[REPLACEMENT_MAX], const struct doctor *d, u32 id);
 #define REPLACEMENT(d, id)	replacement_text((char [REPLACEMENT_MAX]) { 0 }, d, id)
@@ -105,6 +109,7 @@ void doctor_replicas(struct doctor *d);		/* each replica's daemon, disk and voti
 void doctor_wake_daemons(const struct probe *v);
 void doctor_fetch_daemons(struct doctor *d);
 void doctor_daemons(struct doctor *d);		/* what each daemon finds wrong with itself */
+void doctor_own_findings(struct doctor *d, u32 id, const struct pbft_daemon_report *report);
 /* Report what the local daemon does in place of running a replica. This needs only d->found. */
 void doctor_activity(struct doctor *d, const struct pbft_activity *a);
 void doctor_services(struct doctor *d);		/* services and states that must agree */
@@ -113,6 +118,9 @@ void doctor_agreed(struct doctor *d);		/* the cluster's version, retention, role
 void doctor_members(struct doctor *d);
 /* Check that the standby @id, whose report is @r, can read the membership. */
 void doctor_standby_reads(struct doctor *d, u32 id, const struct pbft_daemon_report *r);
+/* As a client: report that no replica answers, or check the standbys and list what is hidden. */
+void doctor_no_answer(struct doctor *d);
+void doctor_as_client(struct doctor *d);
 void doctor_results(struct doctor *d);		/* compare what a client gets from each replica */
 /*
  * Report the warning or error that each daemon has logged last. @wrong means that other checks have

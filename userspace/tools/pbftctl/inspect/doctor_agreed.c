@@ -57,7 +57,7 @@ static void check_retention(struct doctor *d, u64 voters)
 static void check_time(struct doctor *d)
 {
 	const u64 agreed = d->v->in->st.head.time;
-	const u64 skew = max_t(u64, d->v->in->cluster.cfg.clock_skew, PBFT_TIME_LEAD_MAX);
+	const u64 skew = max_t(u64, d->v->cluster->cfg.clock_skew, PBFT_TIME_LEAD_MAX);
 	const bool built_in = !DAEMON(d, d->s->self)->program;
 	const bool handled = le32_to_cpu(EXTRA(d, d->s->self)->version) >= PBFT_SINCE_PROPOSED_TIME;
 	u64 latest = 0;

@@ -23,7 +23,7 @@ void doctor_wake_daemons(const struct probe *v)
 
 void doctor_fetch_daemons(struct doctor *d)
 {
-	struct pbft_daemon_health *s = pbft_daemon_health_fetch(&d->v->in->cluster, d->v->in->st.self);
+	struct pbft_daemon_health *s = pbft_daemon_health_fetch(d->v->cluster, d->v->in->st.self);
 
 	if (!s || s->voters != d->s->n) {
 		free(s);
@@ -76,7 +76,7 @@ static const struct {
 	  "A restart would run other code. Put the program back, and give the new one to --next-service.", NULL },
 };
 
-static void own_findings(struct doctor *d, u32 id, const struct pbft_daemon_report *report)
+void doctor_own_findings(struct doctor *d, u32 id, const struct pbft_daemon_report *report)
 {
 	const struct pbft_reported_line *exit = &report->last_exit;
 	const u32 flags = le32_to_cpu(report->flags);
@@ -115,7 +115,7 @@ void doctor_daemons(struct doctor *d)
 		unchecked(d, "daemons", "the service, state and files of %s: no daemon report has arrived",
 			  REPLICAS(missing));
 	for_each_replica(id, d->reported)
-		own_findings(d, id, DAEMON(d, id));
+		doctor_own_findings(d, id, DAEMON(d, id));
 	check_buffers(d);
 }
 
@@ -149,7 +149,7 @@ void doctor_activity(struct doctor *d, const struct pbft_activity *a)
 			REPLICAS(no_tcp));
 	if (a->kind == PBFT_STANDS_BY)
 		doctor_standby_reads(d, a->self, &a->report);
-	own_findings(d, a->self, &a->report);
+	doctor_own_findings(d, a->self, &a->report);
 	unchecked(d, "cluster", "the other replicas, because no replica runs here");
 }
 

@@ -23,7 +23,7 @@ static const char *address(const struct doctor *d, u32 id)
 static void not_authentic(struct doctor *d, u32 id)
 {
 	const struct pbft_health_query *s = d->s;
-	const u64 listed = pbft_key_checksum(id, d->v->in->cluster.replicas[id].public_key);
+	const u64 listed = pbft_key_checksum(id, d->v->cluster->replicas[id].public_key);
 	const bool hint = s->seen[id].is.age < PBFT_OVERDUE;
 	const bool keys = hint && REPORTED(s, id, own_key) && REPORTED(s, s->self, own_key);
 
@@ -46,7 +46,7 @@ static void not_authentic(struct doctor *d, u32 id)
 
 static void other_epoch(struct doctor *d, u32 id, u32 theirs)
 {
-	const u32 ours = d->v->in->cluster.cfg.epoch, behind = theirs < ours ? id : d->s->self;
+	const u32 ours = d->v->cluster->cfg.epoch, behind = theirs < ours ? id : d->s->self;
 
 	if (d->admins)
 		finding(d, PROBLEM, "setting", id,
@@ -123,12 +123,12 @@ static void report_unreachable(struct doctor *d, u32 blamed, u64 from, u64 to)
 /* Check that the others receive what @id sends. Return true if they do. */
 static bool check_outbound(struct doctor *d, u32 id)
 {
-	const u64 receivers = pbft_health_receivers(d->s, id), self = BIT_ULL(d->s->self);
+	const u64 receivers = pbft_health_receivers(d->s, id);
 	const u64 cut_off = d->answered & ~BIT_ULL(id) & ~receivers;
 	const u64 refusing = cut_off & pbft_health_reporters(d->s, REPORTED_AT(refused), id);
 	const u64 ago = d->v->health.member[id].heard;
 
-	if (refusing & self)
+	if (refusing & d->here)
 		refused_here(d, id);
 	else if (refusing)
 		finding(d, PROBLEM, "key", id,
@@ -149,12 +149,18 @@ static bool check_outbound(struct doctor *d, u32 id)
 static void check_inbound(struct doctor *d, u32 id)
 {
 	const u64 timed_out = pbft_health_reporters(d->s, REPORTED_AT(unanswered), id);
+	const u64 older = pbft_health_reporters(d->s, REPORTED_AT(older), id);
+	const bool runs = d->v->health.member[id].heard < min_t(u64, now_ns() - d->v->began, 2 * NSEC_PER_SEC);
 
-	if (REPORTED(d->s, d->s->self, older) & BIT_ULL(id))
+	if (d->here ? older & d->here : older)
 		finding(d, NOTE, "older", id,
 			"Replica %u is reachable, but its release is too old to report its health.\nUpgrade it.", id);
-	else if (d->v->health.member[id].heard < min_t(u64, now_ns() - d->v->began, 2 * NSEC_PER_SEC))
-		report_unreachable(d, id, timed_out | BIT_ULL(d->s->self), BIT_ULL(id));
+	else if (runs && (d->here || timed_out))
+		report_unreachable(d, id, timed_out | d->here, BIT_ULL(id));
+	else if (runs)
+		finding(d, WARNING, "no-answer", id,
+			"Replica %u at %s does not answer this machine, although its messages reach the other replicas.\nCheck firewalls and routes for UDP from here, and run pbftctl doctor there. If it answers no client, it has failed.",
+			id, address(d, id));
 	else
 		report_silent(d, id, "does not answer, and its last message came %s ago",
 			      duration_text(d->v->health.member[id].heard).s);
@@ -176,7 +182,7 @@ static void check_large_datagrams(struct doctor *d, u32 id)
 
 static void check_link_quality(struct doctor *d, u32 id)
 {
-	const u64 delay = d->v->of[id].delay, timeout = d->v->in->cluster.cfg.t_base;
+	const u64 delay = d->v->of[id].delay, timeout = d->v->cluster->cfg.t_base;
 	const u32 asked = d->v->rounds - 1 - min_t(u64, delay / PROBE_ROUND, d->v->rounds - 1);
 
 	if (delay > timeout / 4)
@@ -193,7 +199,7 @@ static void check_link_quality(struct doctor *d, u32 id)
 
 static void refused_client(struct doctor *d, u32 client, u64 by, const char *why)
 {
-	const struct pbft_cluster *c = &d->v->in->cluster;
+	const struct pbft_cluster *c = d->v->cluster;
 	const bool admins = d->admins;
 	const bool listed = pbft_cluster_client(c, client);
 
@@ -270,13 +276,14 @@ static bool check_isolated(struct doctor *d)
 void doctor_paths(struct doctor *d)
 {
 	clients(d);
-	if (check_isolated(d))
+	if (d->here && check_isolated(d))
 		return;
 	for (u32 i = 0; i < d->s->n; i++)
 		if (check_outbound(d, i) && !(d->answered & BIT_ULL(i)))
 			check_inbound(d, i);
 	for_each_replica(i, d->answered)
 		check_large_datagrams(d, i);
-	for_each_replica(i, d->answered & d->others)
+	/* The paths of a client do not matter to the cluster. */
+	for_each_replica(i, d->here ? d->answered & d->others : 0)
 		check_link_quality(d, i);
 }

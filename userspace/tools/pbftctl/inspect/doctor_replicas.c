@@ -41,7 +41,7 @@ static void database(struct doctor *d)
 	const u32 id = pbft_health_plurality(d->s, REPORTED_AT(state_limit));
 	const u64 used = REPORTED(d->s, id, state_bytes), limit = REPORTED(d->s, id, state_limit);
 	const u64 refusing = daemons_with(d, PBFT_DF_STORE_FULL) & voters_of(d);
-	const bool full = pbft_has_honest(PBFT_VOTERS(&d->v->in->cluster.cfg), refusing);
+	const bool full = pbft_has_honest(PBFT_VOTERS(&d->v->cluster->cfg), refusing);
 	const char *remedy = "Delete records, with the service mvcc also run pbft-kv compact";
 
 	if (!limit || (!full && used < limit / 5 * 4))
@@ -134,7 +134,7 @@ static void check_non_voting(struct doctor *d)
 		else if (!pbft_reports_flag(d->s, i, PBFT_RPF_VOTES | PBFT_RPF_STOPPED))
 			mute |= BIT_ULL(i);
 	}
-	if (!pbft_has_survivor(PBFT_VOTERS(&d->v->in->cluster.cfg), mute) || d->v->health.works)
+	if (!pbft_has_survivor(PBFT_VOTERS(&d->v->cluster->cfg), mute) || d->v->health.works)
 		for_each_replica(i, mute)
 			finding(d, WARNING, "mute", i,
 				"Replica %u has lost the record of its votes, and has not voted for %s.\nIt votes again by itself while the others work: restart no other until then.",
@@ -156,16 +156,17 @@ static void check_non_voting(struct doctor *d)
 static void check_misbehavior(struct doctor *d, u32 id)
 {
 	const u64 reporters = pbft_health_reporters(d->s, REPORTED_AT(faulty), id);
-	const struct pbft_nl_peer *p = peer_of(d->v->in, id);
+	const struct pbft_nl_peer *p = d->here ? peer_of(d->v->in, id) : NULL;
 	const u32 generation = p ? p->key_id : id == d->s->self ? d->v->in->st.key_id : 0;
 	/*
 	 * A replica that has repaired its state sends a second digest for the same checkpoint. Its
 	 * peers report this as equivocation, although the replica is not Byzantine.
 	 */
 	const bool explained = d->diverged & BIT_ULL(id);
-	const bool proven = reporters & BIT_ULL(d->s->self) ||
-			    pbft_has_honest(PBFT_VOTERS(&d->v->in->cluster.cfg), reporters);
+	const bool proven = reporters & d->here ||
+			    pbft_has_honest(PBFT_VOTERS(&d->v->cluster->cfg), reporters);
 
+	d->faulty |= (u64)(proven && !explained) << id;
 	if (reporters && explained)
 		finding(d, NOTE, "faulty", id,
 			"Replica %u has sent contradictory messages, according to %s.\nThe repair of its state explains that.",
@@ -199,7 +200,7 @@ static void check_replaced(struct doctor *d, u32 id)
 		if (i != id && (!shown || i == d->s->self))
 			shown = r;
 	}
-	if (!shown || !pbft_has_honest(PBFT_VOTERS(&d->v->in->cluster.cfg), reporters))
+	if (!shown || !pbft_has_honest(PBFT_VOTERS(&d->v->cluster->cfg), reporters))
 		return;
 	finding(d, NOTE, "slow-proposer", id,
 		"Replica %u was replaced as a slow proposer %s ago: %s %s, while the other replicas need %s for a request.\nCheck its disk, load and network. If they are fine and this recurs, it may delay requests on purpose.",
@@ -233,7 +234,8 @@ void doctor_replicas(struct doctor *d)
 	}
 	database(d);
 	check_non_voting(d);
-	check_next_kernel(d);
+	if (d->here)
+		check_next_kernel(d);
 	for (u32 i = 0; i < d->s->n; i++) {
 		check_misbehavior(d, i);
 		check_replaced(d, i);

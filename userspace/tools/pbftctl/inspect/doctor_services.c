@@ -34,7 +34,7 @@ static bool suffice(const struct doctor *d, u64 set)
 	for_each_replica(id, set)
 		if (d->v->health.member[id].state != PBFT_MEMBER_VOTING)
 			set &= ~BIT_ULL(id);
-	return d->v->health.works && pbft_is_quorum(PBFT_VOTERS(&d->v->in->cluster.cfg), set);
+	return d->v->health.works && pbft_is_quorum(PBFT_VOTERS(&d->v->cluster->cfg), set);
 }
 
 /*
@@ -113,7 +113,7 @@ static void check_programs(struct doctor *d, u64 who)
 
 static void states(struct doctor *d)
 {
-	const struct pbft_voters *v = PBFT_VOTERS(&d->v->in->cluster.cfg);
+	const struct pbft_voters *v = PBFT_VOTERS(&d->v->cluster->cfg);
 	const u64 voters = d->reported & voters_of(d);
 	struct pbft_states st;
 	char text[600];
@@ -130,7 +130,7 @@ static void states(struct doctor *d)
 
 		for (u32 i = 1; i < st.count; i++)
 			d->diverged |= st.group[i] & BIT_ULL(id);
-		if (ago && ago < 2 * d->v->in->cluster.cfg.t_max)
+		if (ago && ago < 2 * d->v->cluster->cfg.t_max)
 			d->diverged |= BIT_ULL(id);
 	}
 	/* Skip a replica that is still repairing its state, because another check reports that. */

@@ -82,7 +82,7 @@ static u32 median_clock(const struct doctor *d)
 static void check_clocks(struct doctor *d)
 {
 	const struct pbft_nl_seen *middle = &d->s->seen[median_clock(d)].is;
-	const u64 skew = d->v->in->cluster.cfg.clock_skew ?: U64_MAX;
+	const u64 skew = d->v->cluster->cfg.clock_skew ?: U64_MAX;
 
 	for_each_replica(i, d->answered) {
 		const struct pbft_nl_seen *is = &d->s->seen[i].is;
@@ -132,10 +132,11 @@ static void check_journals(struct doctor *d)
 /* Cluster files of earlier releases have a low InlineMax. A small BatchBytes is intended. */
 static void check_inline_max(struct doctor *d)
 {
-	const struct pbft_config *cfg = &d->v->in->cluster.cfg;
+	const struct pbft_config *cfg = &d->v->cluster->cfg;
+	const u32 any = d->here ? d->s->self : pbft_next_replica(d->answered, 0);
 
 	if (cfg->inline_max < INIT_INLINE && cfg->batch_bytes >= 2 * INIT_INLINE &&
-	    pbft_reports_flag(d->s, d->s->self, PBFT_RPF_DURABLE))
+	    pbft_reports_flag(d->s, any, PBFT_RPF_DURABLE))
 		finding(d, NOTE, "inline-max", WHOLE_CLUSTER,
 			d->admins ? FLUSHES "Run \"pbftctl change set InlineMax=%u\"." :
 			FLUSHES "Set InlineMax = %u in every cluster file when you next begin an epoch.",

@@ -2,7 +2,7 @@
 /* pbftctl change and sign: write and sign a membership change. Both work without the cluster. */
 #include <inttypes.h>
 
-#include "daemons.h"
+#include "tools/pbftctl/common/daemons.h"
 #include "tools/pbftctl/config/directory.h"
 #include "lib/util/text.h"
 #include "lib/util/file.h"

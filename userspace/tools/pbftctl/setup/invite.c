@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "tools/pbftctl/config/bundle.h"
-#include "tools/pbftctl/members/daemons.h"
+#include "tools/pbftctl/common/daemons.h"
 #include "tools/pbftctl/config/directory.h"
 #include "tools/pbftctl/members/session.h"
 #include "tools/pbftctl/members/show_roles.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Questions to the members' daemons that need no client key, because the answers are signed. */
-#ifndef PBFT_TOOLS_PBFTCTL_MEMBERS_DAEMONS_H
-#define PBFT_TOOLS_PBFTCTL_MEMBERS_DAEMONS_H
+#ifndef PBFT_TOOLS_PBFTCTL_COMMON_DAEMONS_H
+#define PBFT_TOOLS_PBFTCTL_COMMON_DAEMONS_H
 
-#include "lib/config/cluster.h"
+#include "lib/health/daemon_report.h"
 
 /*
  * Advance @c through the epochs that have begun since its file was written, and return true if
@@ -22,4 +22,10 @@ enum standby_state ask_standby(const struct pbft_cluster *c, u32 id);
 /* Does a daemon with the key of voter @id run at that voter's endpoint? */
 bool voter_runs(const struct pbft_cluster *c, u32 id);
 
-#endif /* PBFT_TOOLS_PBFTCTL_MEMBERS_DAEMONS_H */
+#define SERVICE_NAME_MAX	64
+/* Find the name of the service, which more than f voters must have signed. Return false if not. */
+bool ask_service(const struct pbft_cluster *c, char name[SERVICE_NAME_MAX]);
+/* Fetch the standbys' reports into @reports, by id. Return the standbys that have sent one. */
+u64 ask_standbys(const struct pbft_cluster *c, struct pbft_standby_report reports[PBFT_N_MAX]);
+
+#endif /* PBFT_TOOLS_PBFTCTL_COMMON_DAEMONS_H */
