@@ -46,6 +46,13 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # A gateway's key may access all data, so a break-in at a replica's node must not reach it.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: pbft}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1

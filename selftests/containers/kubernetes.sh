@@ -57,6 +57,8 @@ for m in 0 1 2 3; do
 	check_is "the node of pbft-$m gets only that replica's key" "$(keys_of pbft-$m-0)" \
 		"Key = $(cat "/proc/$(pid_of pbft-$m-0)/root/var/lib/pbft/r.key")"
 done
+check_is "no gateway may share a node with a replica" "$(kubectl get pod "$(a_pod_of pbft-etcd)" \
+	-o 'jsonpath={.spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution..app}')" pbft
 for m in 1 2 3; do
 	check_is "pbft-$m differs from pbft-0 only in its name" "$(part_of pbft-$m)" "$(part_of pbft-0)"
 done
