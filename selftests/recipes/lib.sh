@@ -94,7 +94,7 @@ split_steps()
 prints_shown()
 {
 	typed || return
-	sed 's/\.\.\.$/.*/' "$step.shown" | while IFS= read -r shown; do
+	sed 's/\.\.\./.*/g' "$step.shown" | while IFS= read -r shown; do
 		grep -qx -e "$shown" messages || exit
 	done
 }
