@@ -289,7 +289,8 @@ static bool gathers(const struct pbft_core *c)
 
 /*
  * Is the next batch to be an empty one? If only we have asked for it, leave the window's last
- * interval to the clients. The backups accuse a proposer that does not (state/disks.c).
+ * interval to the clients. The backups accuse a proposer that does not (wastes_window() in
+ * pace.c).
  */
 static bool pads(const struct pbft_core *c)
 {

@@ -23,14 +23,25 @@ static inline bool pbft_disks_hold(const struct pbft_disks *d, u64 seq)
 	return unlikely(d->own_since) && seq >= d->held_from;
 }
 
+/* A proposer does not answer for the padding of its predecessor. */
+static inline void pbft_disks_new_proposer(struct pbft_disks *d)
+{
+	d->unasked = 0;
+	d->padded = 0;
+}
+
 /* The proposer leaves this time between two batches. It is 0 unless checkpoints are slow. */
 u64 pbft_batch_gap(const struct pbft_core *c);
 
 /* Is the proposer silent for longer than any disk excuses? */
 bool pbft_proposer_is_silent(const struct pbft_core *c);
 
-/* Call these when c->last_committed has risen, and just before c->h rises. */
+/*
+ * Call this when c->last_committed has risen, but before c->commit_progress is set, because the
+ * time since the previous commit tells padding from a heartbeat.
+ */
 void pbft_disks_committed(struct pbft_core *c, bool empty);
+/* Call this just before c->h rises. */
 void pbft_disks_stable(struct pbft_core *c);
 /* Ask the application for checkpoint @seq, and note that it has reported one. */
 void pbft_snapshot_ask(struct pbft_core *c, u64 seq);
