@@ -83,8 +83,14 @@ static void time_checkpoint(struct pbft_monitor *w, const struct pbft_core *c, u
 
 	if (began == w->checkpoint_at)
 		return;
-	if (w->checkpoint_at)
+	if (w->checkpoint_at) {
+		const u64 *last = w->checkpoint;
+
 		remember(w->checkpoint, now - min(now, w->checkpoint_at));
+		/* A single measurement may be that of a stall, so it counts up to TimeoutMax. */
+		w->checkpoint_usual = last[1] ? median(last[0], last[1], last[2]) :
+						min(last[0], c->cfg.t_max);
+	}
 	w->checkpoint_at = began;
 	w->checkpoint_unstable_at = began;
 }
@@ -95,9 +101,9 @@ static void time_checkpoint(struct pbft_monitor *w, const struct pbft_core *c, u
  */
 u64 pbft_monitor_checkpoint_due(const struct pbft_monitor *w)
 {
-	const u64 usual = median(w->checkpoint[0], w->checkpoint[1], w->checkpoint[2]);
+	const u64 twice = w->checkpoint_at + 2 * w->checkpoint_usual;
 
-	return w->checkpoint_at ? max(w->checkpoint_unstable_at, w->checkpoint_at + 2 * usual) : 0;
+	return w->checkpoint_at ? max(w->checkpoint_unstable_at, twice) : 0;
 }
 
 void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *c)

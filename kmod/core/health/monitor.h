@@ -81,6 +81,7 @@ struct pbft_monitor {
 	 */
 	u64 checkpoint_at, checkpoint_unstable_at;
 	u64 checkpoint[3];	/* durations of the application's last three checkpoints */
+	u64 checkpoint_usual;	/* their median */
 
 	/* The last client whose message we dropped; 0 once we accept a message from that client. */
 	u32 client;

@@ -323,6 +323,7 @@ static void test_stalled_disks(void)
 	reach_checkpoint(4);
 	peers_finish(4);
 	step(5000);
+	ok(!OWN(waits), "the second may take as long as the first");
 	we_finish(4);
 	reach_checkpoint(6);
 	peers_finish(6);
