@@ -40,6 +40,8 @@ enum pbft_drop pbft_rx_decrypt(struct pbft_instance *inst, struct pbft_rx *rx, b
 		return drop;
 	pbft_replay_add(inst->replay, tag);
 	pbft_key_verified(inst, rx->peer, h.head.key_id);
+	rx->counted = true;
+	rx->counter = pbft_crypt_counter(rx->data, &h);
 	rx->len = h.msg_len;
 	if (rx->buf)
 		rx->buf->len = h.msg_len;

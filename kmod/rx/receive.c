@@ -130,6 +130,8 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 		.head = rx->head,
 		.buf = rx->buf,
 		.digest = rx->hash.valid ? &rx->hash.digest : NULL,
+		.counted = rx->counted,
+		.counter = rx->counter,
 	};
 	enum pbft_drop drop = PBFT_OK;
 	struct pbft_buf *copy = NULL;

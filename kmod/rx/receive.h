@@ -28,6 +28,8 @@ struct pbft_rx {
 	u32 len;
 	struct pbft_head head;
 	struct pbft_request_hash hash;
+	bool counted;		/* it was one encrypted datagram, whose nonce had @counter */
+	u32 counter;
 	struct pbft_peer *peer;	/* the sender */
 	struct pbft_buf *buf;	/* the buffer that begins with @data, or NULL */
 	struct sk_buff *skb;	/* the datagram's skb, or NULL if the message has none */

@@ -138,6 +138,15 @@ static inline struct pbft_crypt_trailer *pbft_crypt_trailer(const void *data,
 	return (void *)((u8 *)data + sizeof(struct pbft_hdr) + h->text_len);
 }
 
+/* The counter with which the nonce of a well-formed datagram begins. */
+static inline u32 pbft_crypt_counter(const void *data, const struct pbft_crypt_head *h)
+{
+	__le32 counter;
+
+	memcpy(&counter, pbft_crypt_trailer(data, h)->nonce, sizeof(counter));
+	return le32_to_cpu(counter);
+}
+
 /* After decryption in place, restore the header fields that encryption has changed. */
 static inline void pbft_crypt_restore(void *data)
 {

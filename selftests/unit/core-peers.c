@@ -163,7 +163,10 @@ static void die(const char *what)
 
 static void deliver(struct peers *p, struct pbft_buf *buf, bool authentic)
 {
-	struct pbft_packet pkt = { .data = buf->data, .len = buf->len, .buf = buf };
+	struct pbft_packet pkt = {
+		.data = buf->data, .len = buf->len, .buf = buf,
+		.counted = p->counter, .counter = p->counter,
+	};
 	struct pbft_verdict v = {};
 
 	memset(v.inner_ok, authentic ? 0xff : 0, sizeof(v.inner_ok));

@@ -21,6 +21,7 @@ struct peers {
 	bool keep;		/* do not drain the core's outputs after each message */
 	bool repeat_v;		/* build invalid NEW-VIEWs that list one VIEW-CHANGE twice */
 	u64 session;		/* client session of the requests to send; 0 means 1 */
+	u32 counter;		/* if not 0, messages seem encrypted, with this counter */
 	u8 key_id;		/* key generation in the header of all messages to send */
 	u8 flags;		/* flags of the REQUESTs to send */
 	bool foreign;		/* the core cannot verify the client's MAC in relayed requests */

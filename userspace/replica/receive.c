@@ -20,6 +20,8 @@ struct arrival {
 	struct pbft_buf *buf;	/* the buffer that holds only this message, or NULL */
 	struct pbft_head head;
 	struct pbft_request_hash hash;
+	bool counted;		/* it was one encrypted datagram, whose nonce had @counter */
+	u32 counter;
 	const struct pbft_udp_path *path;
 };
 
@@ -80,6 +82,8 @@ static enum pbft_drop decrypt(struct pbft_replica *r, struct arrival *m, void *d
 	if (drop != PBFT_OK)
 		return drop;
 	pbft_replay_add(r->replay, tag);
+	m->counted = true;
+	m->counter = pbft_crypt_counter(data, &h);
 	m->len = h.msg_len;
 	return PBFT_OK;
 }
@@ -131,6 +135,7 @@ static enum pbft_drop step(struct pbft_replica *r, const struct arrival *m)
 	struct pbft_packet pkt = {
 		.data = m->data, .len = m->len, .head = m->head, .buf = m->buf,
 		.digest = m->hash.valid ? &m->hash.digest : NULL,
+		.counted = m->counted, .counter = m->counter,
 	};
 	struct pbft_buf *copy = NULL;
 

@@ -18,9 +18,14 @@
  */
 #include "core/internal.h"
 
-/* A client may repeat READs so often for each new one, and so often in advance. */
+/*
+ * A session has a budget of REPEATS_MAX repeated READs, which suffices for all that it can have
+ * outstanding. Each READ with a higher number refills the budget by REPEATS_EACH.
+ */
 #define REPEATS_EACH	4u
 #define REPEATS_MAX	(REPEATS_EACH * PBFT_READINGS)
+/* A counter that lags by more was not overtaken, but drawn anew, as after fork(). */
+#define OVERTAKEN_MAX	65536u
 
 /*
  * Is the pending-read slot @r unused or expired? It expires after the base timeout, because its
@@ -251,28 +256,52 @@ static void reply(struct pbft_core *c, struct pbft_client *cl, struct pbft_pendi
 	pbft_buf_put(buf);
 }
 
-/*
- * Should READ @t of @session be dropped as a replay? A client repeats a READ whose replies are
- * lost, possibly after thousands of later ones, so an old number alone proves nothing. Instead each
- * new READ allows a few old ones.
- */
-static bool is_replay(struct pbft_client *cl, u64 session, u64 t)
+/* Note that READ @t has arrived. Return true if that is certainly the first time. */
+static bool is_first_arrival(struct pbft_client *cl, u64 t)
 {
+	const u64 seen = cl->reads_seen, window = 8 * sizeof(seen);
+
+	if (t > cl->read_highest) {
+		cl->reads_seen = t - cl->read_highest < window ? seen << (t - cl->read_highest) : 0;
+		cl->reads_seen |= 1;
+		cl->read_highest = t;
+		cl->reads_repeated -= min(cl->reads_repeated, REPEATS_EACH);
+		return true;
+	}
+	if (cl->read_highest - t < window)
+		cl->reads_seen |= BIT_ULL(cl->read_highest - t);
+	return cl->reads_seen != seen;
+}
+
+/*
+ * Should the READ @pkt of @session be dropped as a replay? A client repeats a READ whose replies
+ * are lost, possibly after thousands of later ones, so an old number alone proves nothing. But it
+ * encrypts the repetition anew, with a later counter than all its READs before. Without encryption
+ * the two are the same bytes, and only the budget limits replays.
+ */
+static bool is_replay(struct pbft_client *cl, u64 session, const struct pbft_packet *pkt)
+{
+	u32 lag;
+
 	/* HELLOs prove nothing here, because a client raises their number within one session. */
 	if (session < max(cl->read_session, cl->session))
 		return true;
 	if (session > cl->read_session) {
 		cl->read_session = session;
 		cl->read_highest = 0;
+		cl->reads_seen = 0;
 		cl->reads_repeated = 0;
+		cl->read_counter = pkt->counter;
 	}
-	if (t > cl->read_highest) {
-		cl->read_highest = t;
-		cl->reads_repeated -= min(cl->reads_repeated, REPEATS_EACH);
+	lag = cl->read_counter - pkt->counter;
+	if (is_first_arrival(cl, pkt->head.seq)) {
+		if ((s32)lag < 0 || (lag > OVERTAKEN_MAX && pkt->head.seq == cl->read_highest))
+			cl->read_counter = pkt->counter;
 		return false;
 	}
-	if (cl->reads_repeated == REPEATS_MAX)
+	if ((pkt->counted && (s32)lag >= 0) || cl->reads_repeated == REPEATS_MAX)
 		return true;
+	cl->read_counter = pkt->counter;
 	cl->reads_repeated++;
 	return false;
 }
@@ -288,7 +317,7 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	/* A copy of a READ that still waits, such as a long poll, counts as no repetition. */
 	r = pending_read_find(cl, session, pkt->head.seq, false);
-	if ((!r || read_expired(c, r)) && is_replay(cl, session, pkt->head.seq)) {
+	if ((!r || read_expired(c, r)) && is_replay(cl, session, pkt)) {
 		c->cnt.reads_dropped++;
 		return;
 	}

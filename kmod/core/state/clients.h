@@ -72,6 +72,14 @@ struct pbft_kept_reply {
 struct pbft_client {
 	struct pbft_client *hash_next;
 	u32 id;
+	/* @next may be too low: this core may have missed the results of later operations. */
+	bool next_stale;
+	bool committed_known;	/* @committed_session is valid */
+	/*
+	 * The client's requests need ENDORSEs, because its key is suspected (client_auth.c). The
+	 * flag is cleared when the client is served after the end of that suspicion.
+	 */
+	bool suspected;
 	/*
 	 * The registered client whose key this one uses (subclient.h). A registered client points
 	 * to itself.
@@ -86,8 +94,6 @@ struct pbft_client {
 	 * application has reported to this core. Session 0: none yet.
 	 */
 	u64 session, next;
-	/* @next may be too low: this core may have missed the results of later operations. */
-	bool next_stale;
 	struct {
 		u64 session, seq;
 	} hello;		/* the client's newest HELLO */
@@ -102,7 +108,6 @@ struct pbft_client {
 	 * The client's session and next operation number once all committed batches have executed.
 	 * Valid if @committed_known is set: see committed_sessions.c.
 	 */
-	bool committed_known;
 	struct pbft_session committed_session;
 	/*
 	 * The client's first operation that may get a LOGGED reply, which promises on commit that
@@ -144,11 +149,6 @@ struct pbft_client {
 	u64 prop_seq;		/* last batch that was proposed with a request of this client */
 	/* NULL, or cached replies. The reply to request t uses slot t % PBFT_CLIENT_WINDOW. */
 	struct pbft_kept_reply *replies;
-	/*
-	 * The client's requests need ENDORSEs, because its key is suspected (client_auth.c). The
-	 * flag is cleared when the client is served after the end of that suspicion.
-	 */
-	bool suspected;
 	struct pbft_suspicion suspicion;	/* of the key; valid only in its owner */
 	/*
 	 * The ENDORSE messages by which replicas attest this client's requests. Request t is at
@@ -161,6 +161,8 @@ struct pbft_client {
 	/* These tell new READs from replayed ones: see read.c. */
 	u32 reads_repeated;	/* READs with an old number that new ones have not paid for */
 	u64 read_session, read_highest;	/* the newest session, and its READs' highest number */
+	u64 reads_seen;		/* bit i: the READ with the number @read_highest - i has arrived */
+	u32 read_counter;	/* the nonce's counter in the READ that was sent last */
 };
 
 static inline bool pbft_key_suspected(const struct pbft_client *cl, u64 now)

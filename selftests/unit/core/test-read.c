@@ -385,6 +385,37 @@ static void test_replays(void)
 	peers_stop(&p);
 }
 
+static bool executed_as(u64 number, u32 counter)
+{
+	p.counter = counter;
+	return executed(number);
+}
+
+static void test_encrypted_replays(u32 base)
+{
+	u32 count = 0;
+
+	start(true);
+	for (u32 t = 1; t <= 1000; t++)
+		count += executed_as(t, base + 4 * t) + executed_as(t, base + 4 * t + 2);
+	ok(count == 2000, "counter %u: a client may repeat its encrypted READs", base);
+	count = 0;
+	for (u32 t = 1; t <= 1000; t++)
+		count += executed_as(t, base + 4 * t) + executed_as(t, base + 4 * t + 2);
+	ok(!count, "no replay of a READ or of its repetition is executed: %u", count);
+	ok(executed_as(1, base + 5000) && !executed_as(1, base + 5000),
+	   "the client can still repeat its first READ, which is executed once");
+	ok(executed_as(1064, base + 6064), "a READ overtakes 63 others");
+	for (u32 t = 1001; t < 1064; t++)
+		count += executed_as(t, base + 5000 + t) && !executed_as(t, base + 5000 + t);
+	ok(count == 63 && !executed_as(1064, base + 6064), "each of them is executed once");
+	ok(executed_as(1064, base + 7002) && executed_as(1065, base + 7000) &&
+	   !executed_as(1064, base + 7002), "so is a repetition that overtakes a new READ");
+	ok(executed_as(1066, base - 1000000) && executed_as(1066, base - 999998),
+	   "a client that has drawn a new counter can repeat its READs");
+	peers_stop(&p);
+}
+
 int main(void)
 {
 	test_off();
@@ -398,5 +429,7 @@ int main(void)
 	test_long();
 	test_known_digest();
 	test_replays();
+	test_encrypted_replays(1);
+	test_encrypted_replays(U32_MAX - 2000);
 	return done_testing();
 }
