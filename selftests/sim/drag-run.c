@@ -7,7 +7,7 @@
 
 #define VICTIM		PBFT_CLIENT_ID_MIN
 #define FAULTY_CLIENT	(PBFT_CLIENT_ID_MIN + SIM_CLIENTS_MAX - 1)
-#define DROP		U64_MAX
+#define DROP		DRAG_DROP
 #define STALL_EVERY	(6 * SEC)
 
 static struct drag_setup set;
@@ -32,7 +32,7 @@ static bool is_in(u64 replicas, u32 end)
 /* A correct replica. */
 static const struct pbft_core *witness(const struct sim *sim)
 {
-	return sim->nodes[set.n / 2].core;
+	return sim->nodes[set.witness].core;
 }
 
 /* ---- the network and the machines ----------------------------------------- */
@@ -133,7 +133,7 @@ static u64 occupy(u32 id, u64 at)
 static bool carry(struct sim *sim, u32 from, u32 to, struct pbft_buf *buf)
 {
 	const struct pbft_hdr *h = (const void *)buf->data;
-	u64 extra = fault_delay(sim, from, to, h);
+	u64 extra = max(fault_delay(sim, from, to, h), set.link ? set.link(sim, from, to, h) : 0);
 	u64 at = set.cpu && from < PBFT_N_MAX ? occupy(from, sim->now) : sim->now;
 	struct sim_event *ev;
 
@@ -305,6 +305,8 @@ static void act(struct sim *sim, u64 period)
 {
 	if (set.fault >= DRAG_MAC_AT_BACKUPS)
 		act_as_client(sim);
+	else if (set.faulty)
+		run.faulty = set.faulty;
 	else if (set.fault)
 		run.faulty = (BIT_ULL(set.weights ? 1 : sim->plan.cfg.f) - 1) <<
 			     (set.fault == DRAG_ACCUSE ? set.n - sim->plan.cfg.f : 0);
@@ -379,6 +381,7 @@ struct drag_result drag_run(const struct drag_setup *setup)
 
 	set = *setup;
 	set.n = set.n ?: 4;
+	set.witness = set.witness ?: set.n / 2;
 	set.outstanding = set.outstanding ?: 1;
 	set.hop = set.hop ?: MS;
 	period = max_t(u64, 10 * MS, (set.fault == DRAG_ALTERNATE ? 24 : 8) * set.hop);
@@ -393,7 +396,8 @@ struct drag_result drag_run(const struct drag_setup *setup)
 	sim->intercept = carry;
 	sim_init(sim, 1, &plan);
 	drag_load_begin(sim);
-	while (sim->now < set.until && !(set.until_change && view) && sim_event_next(sim, &ev)) {
+	while (sim->now < set.until && !(set.until_change && view > set.in_view) &&
+	       sim_event_next(sim, &ev)) {
 		if (postponed(sim, &ev))
 			continue;
 		sim_dispatch(sim, &ev);
@@ -408,6 +412,8 @@ struct drag_result drag_run(const struct drag_setup *setup)
 		}
 		if ((run.faulty || set.fault == DRAG_DEAD) && (set.padding || set.hurries))
 			steer(sim, sim->nodes[0].core);
+		if (set.script)
+			set.script(sim);
 		drag_load_continue(sim);
 		if (view == witness(sim)->view)
 			continue;

@@ -122,7 +122,8 @@ bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *
 {
 	const struct pbft_suspicion *key = &cl->owner->suspicion;
 
-	return key->views_waited <= c->most_faulty ||
+	/* With Turn, one faulty replica proposes in every view, so views alone prove nothing. */
+	return key->views_waited <= c->most_faulty || !pbft_has_survivor(&c->voters, key->outlasted) ||
 	       !pbft_within(c, key->expired,
 			    c->cfg.t_max << min(key->views_waited - c->most_faulty - 1, 4u));
 }

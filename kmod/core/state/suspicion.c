@@ -94,8 +94,11 @@ static bool on_expired(struct pbft_core *c, struct pbft_client *cl)
 	 * without a timeout. An executed request must not reset it, because a faulty client can mix
 	 * valid requests with its bad ones.
 	 */
-	if (!pbft_within(c, key->expired, EXPIRY_WINDOW * c->cfg.t_max))
+	if (!pbft_within(c, key->expired, EXPIRY_WINDOW * c->cfg.t_max)) {
 		key->views_waited = 0;
+		key->outlasted = 0;
+	}
+	key->outlasted |= BIT_ULL(c->proposer);
 	key->expired = c->now;
 	key->expired_view = c->view;
 	key->proposer = BIT_ULL(c->proposer) & pbft_others(c);

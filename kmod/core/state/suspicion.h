@@ -17,7 +17,8 @@ struct pbft_suspicion {
 	struct pbft_reporters nacked;	/* backups that could not authenticate a proposed request */
 	struct pbft_reporters refused;	/* backups that we refused, or that lacked a request */
 	u32 views_waited;	/* view changes that the key's request timers have caused */
-	u64 expired;		/* when the last of them began */
+	u64 outlasted;		/* the proposers that those view changes have replaced */
+	u64 expired;		/* when the last view change began */
 	u64 expired_view;	/* the view that we left then */
 	/*
 	 * The proposer of that view, as a one-bit mask. Once the key has been served, clear_blame()
