@@ -10,7 +10,7 @@
 #include "offline.h"
 #include "state_record.h"
 
-#define REMEDY	"; start pbftd with the cluster's --service, and first delete data.mdb if another service has written it"
+#define REMEDY	"; start pbftd with the cluster's --service. If another service has written data.mdb, move that away only when pbftctl doctor shows that the cluster works without this replica"
 
 #define NAME	"service"	/* key in the meta table */
 

@@ -22,7 +22,7 @@
 #define UNOPENED	BIT_ULL(32)
 #define RING_AT		(2ull * PBFT_JOURNAL_BLOCK)
 
-#define TOO_SMALL "the journal is too small: it needs at least 16 MB, and at least 14 times the log window times the largest batch size; remove the file and give a larger --journal-size"
+#define TOO_SMALL "the journal is too small: it needs at least 16 MB, and at least 14 times the log window times the largest batch size; give a larger --journal-size, and move an existing journal away only if the cluster works without this replica"
 
 struct super_disk {
 	__le64 magic;

@@ -112,7 +112,7 @@ static void test_contents(int fd)
 	if (ftruncate(fd, 226 << 20))
 		point(false, "ftruncate: %s", strerror(errno));
 	refused("a file that is too small", fd, U32_MAX, -ENOSPC,
-		"the journal is too small: it needs at least 16 MB, and at least 14 times the log window times the largest batch size; remove the file and give a larger --journal-size");
+		"the journal is too small: it needs at least 16 MB, and at least 14 times the log window times the largest batch size; give a larger --journal-size, and move an existing journal away only if the cluster works without this replica");
 	if (ftruncate(fd, 227 << 20) || pwrite(fd, text, 8, 0) != 8)
 		point(false, "write: %s", strerror(errno));
 	refused("a file with something else in it", fd, U32_MAX, -EMEDIUMTYPE,

@@ -151,6 +151,8 @@ static void test_whose(void)
 	pbft_store_close(st);
 	ok(open_as(NULL, "odd") == -EINVAL && strstr(err, "belongs to the service odd, not to kv"),
 	   "the key-value store refuses another service's database: %s", err);
+	ok(strstr(err, "only when pbftctl doctor shows that the cluster works without"),
+	   "the advice to move it away has a condition");
 	ok(!open_as(service, "odd") && run("get b", 0, "+5"), "a service reopens its own database");
 	pbft_store_close(st);
 	ok(!open_as(NULL, "kv"), "the key-value store creates a database");
