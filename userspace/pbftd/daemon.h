@@ -24,6 +24,11 @@ void pbft_daemon_close_clients(struct daemon *d);
 void pbft_daemon_hand_over(struct daemon *d);
 /* Call after that. Wait briefly for the commit of a tentative batch, and execute no further one. */
 void pbft_daemon_await_commit(struct daemon *d);
+/*
+ * The daemon has met the error @rc, with d->err. Return PBFT_RESTART_REPLICA if that is a failure of
+ * d->store which opening it again may mend, and otherwise -errno.
+ */
+int pbft_daemon_store_failed(struct daemon *d, int rc);
 /* Close the replica for a restart. If the service has failed, close the store as well. */
 void pbft_daemon_stop_replica(struct daemon *d);
 void pbft_daemon_close(struct daemon *d);

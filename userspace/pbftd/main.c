@@ -293,11 +293,7 @@ static int run_voter(struct daemon *d)
 	if (rc < 0 && d->manager->listeners.first && pbft_has_admins(d->config) &&
 	    d->store->apply->failed.number)
 		return run_failure_vote(d);
-	if (rc != -EIO || !d->store || !d->store->met_damage || d->store->awaits_repair)
-		return rc;
-	pbft_log(LOG_ERR, "%s; the replica restarts, and verifies its database", d->err);
-	snprintf(d->damage, sizeof(d->damage), "%.*s", PBFT_ERR_MAX - 1, d->err);
-	return PBFT_RESTART_REPLICA;
+	return rc;
 }
 
 static int run_daemon(struct daemon *d)
@@ -307,6 +303,8 @@ static int run_daemon(struct daemon *d)
 	for (;;) {
 		int rc = pbft_daemon_open(d) ?: d->backend ? run_voter(d) : run_standby(d);
 
+		if (rc < 0 && d->store)
+			rc = pbft_daemon_store_failed(d, rc);
 		if (rc != PBFT_RESTART_REPLICA)
 			return rc;
 		pbft_daemon_stop_replica(d);

@@ -157,13 +157,14 @@ static int find_damage(struct daemon *d)
 		return pbft_daemon_error(d, -EIO, d->damage);
 	d->no_damage_until = found <= 0 ? now_ns() + DAMAGE_RECURS : 0;
 	d->damage[0] = 0;
+	st->met_damage = false;
 	st->awaits_repair = true;
 	pbft_log(LOG_WARNING, "%d of the database's pages are damaged: the replica executes nothing until it has fetched a certified state from its peers",
 		 max(found, 0));
 	return 0;
 }
 
-static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
+static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self, bool has_peers)
 {
 	const struct pbft_cluster *c = d->config->cluster;
 	struct options *o = d->o;
@@ -177,6 +178,9 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 	o->store.stop_fd = d->sigfd;
 	o->store.summed = c && c->state_format == 2;
 	o->store.background = true;
+	/* With --genesis, an empty database would begin the cluster anew. */
+	o->store.replaceable = has_peers && !o->user.genesis && !o->store.check;
+	pbft_store_note_crashes(o->db);
 	if (o->exec.service)
 		rc = start_services(d);
 	rc = rc ?: pbft_apply_open(&d->store, &o->store, d->err, sizeof(d->err));
@@ -199,8 +203,9 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 	int rc;
 
 	d->o->store.follows = p->founded;
-	rc = open_state(d, p->cluster->cfg.cluster, epoch, pbft_is_voter(p) ? p->self->id : PBFT_N_MAX) ?:
-		     pbft_config_error(d, pbft_epoch_switch(p, d->store));
+	rc = open_state(d, p->cluster->cfg.cluster, epoch, pbft_is_voter(p) ? p->self->id : PBFT_N_MAX,
+			p->cluster->n_replicas > 1) ?:
+	     pbft_config_error(d, pbft_epoch_switch(p, d->store));
 	if (!rc)
 		rc = pbft_config_error(d, pbft_failure_votes_load(p, d->store));
 	if (!rc && !d->executed && !(u->genesis && !d->store->head.seq))
@@ -278,7 +283,8 @@ static int open_replica(struct daemon *d)
 {
 	const struct options *o = d->o;
 	int rc = open_backend(d, d->config) ?:
-		 open_state(d, d->backend->cluster, d->backend->epoch, d->backend->self);
+		 open_state(d, d->backend->cluster, d->backend->epoch, d->backend->self,
+			    pbft_peers(d->backend));
 
 	if (rc)
 		return rc;
@@ -361,6 +367,53 @@ int pbft_daemon_bound(struct daemon *d)
 	       pbft_tasks_begin(d, PBFT_SCOPE_BOUND);
 }
 
+/* ---- restarting after a failure of the store ---------------------------------------- */
+
+/*
+ * A failed commit cannot be repeated, so the store is opened again. That returns all its free pages,
+ * also those that snapshots have held. Give up if no batch has become durable since the last time.
+ */
+static int retry_after_pass(struct daemon *d, int rc)
+{
+	const u64 durable = pbft_store_durable(d->store);
+
+	if (d->o->store.full_at && durable <= d->full_seq)
+		return rc;
+	pbft_log(LOG_ERR, "%s; the replica restarts, and returns the database's free pages", d->err);
+	d->o->store.full_at = now_ns();
+	d->full_seq = durable;
+	return PBFT_RESTART_REPLICA;
+}
+
+/* Damage is repaired by fetching its pages. If that meets damage too, the whole state is fetched. */
+static int retry_after_damage(struct daemon *d, int rc)
+{
+	if (d->damage[0])
+		return rc;	/* find_damage() has given up */
+	if (!d->store->awaits_repair) {
+		pbft_store_set_suspect(d->o->db, true);
+		pbft_log(LOG_ERR, "%s; the replica restarts, and verifies its database", d->err);
+		snprintf(d->damage, sizeof(d->damage), "%.*s", PBFT_ERR_MAX - 1, d->err);
+		return PBFT_RESTART_REPLICA;
+	}
+	if (!d->store->opts.replaceable)
+		return rc;
+	return pbft_daemon_error(d, pbft_store_set_aside(d->store, d->err), d->store->err) ?:
+	       PBFT_RESTART_REPLICA;
+}
+
+int pbft_daemon_store_failed(struct daemon *d, int rc)
+{
+	if (d->store->met_full_disk || rc == -ENOSPC || rc == -EDQUOT)
+		rc = retry_after_pass(d, rc);
+	else if (rc == -EIO && d->store->met_damage)
+		rc = retry_after_damage(d, rc);
+	d->reopen = rc == PBFT_RESTART_REPLICA;
+	/* A replica that has run may have voted, so it does not begin the cluster again. */
+	d->o->user.genesis &= !d->backend;
+	return rc;
+}
+
 /* ---- closing: afterwards d->err is empty or has the error message ------------------- */
 
 static void stop_failed(struct daemon *d, const char *why)
@@ -402,6 +455,7 @@ static void close_state(struct daemon *d)
 {
 	pbft_store_close(d->store);
 	d->store = NULL;
+	d->reopen = false;
 	if (!d->o->exec.service)
 		return;
 	pbft_service_exec_stop(d->o->store.service);
@@ -423,7 +477,7 @@ void pbft_daemon_stop_replica(struct daemon *d)
 		pbft_app_finish(d->app);
 	failed = d->app && pbft_app_error(d->app);
 	close_replica(d);
-	if (failed || d->err[0] || d->damage[0])
+	if (failed || d->err[0] || d->reopen)
 		close_state(d);
 	pbft_control_close(d->control, d->err);
 	d->control = NULL;

@@ -135,7 +135,15 @@ int pbft_store_join(struct pbft_store *st)
 		return 0;
 	memcpy(st->err, b->writer.err, sizeof(st->err));
 	st->met_damage |= b->writer.met_damage;
+	st->met_full_disk |= b->writer.met_full_disk;
 	return b->err;
+}
+
+u64 pbft_store_durable(const struct pbft_store *st)
+{
+	const struct pbft_background *b = st->background;
+
+	return b && (b->running || b->err) ? b->durable : st->committed;
 }
 
 static bool can_hand_over(const struct pbft_store *st)
@@ -211,6 +219,11 @@ int pbft_store_commit_when_idle(struct pbft_store *st, u64 seq)
 bool pbft_store_checkpoint_pending(const struct pbft_store *st)
 {
 	return st->background && st->background->pending;
+}
+
+u64 pbft_store_commit_age(const struct pbft_store *st, u64 now)
+{
+	return pbft_store_busy(st) ? now - min(now, st->background->began) : 0;
 }
 
 int pbft_store_checkpoint_fd(const struct pbft_store *st)

@@ -84,6 +84,12 @@ int pbft_store_flush(struct pbft_store *st)
 	return st->opts.sync == PBFT_SYNC_ALWAYS ? pbft_store_commit(st) : 0;
 }
 
+static int lacks(struct pbft_store *st, const char *what)
+{
+	pbft_store_damaged(st, what);
+	return -EINVAL;
+}
+
 int pbft_store_load_head(struct pbft_store *st, const struct pbft_store_view *v,
 			 struct pbft_log_head *head, unsigned long *dirty)
 {
@@ -95,7 +101,7 @@ int pbft_store_load_head(struct pbft_store *st, const struct pbft_store_view *v,
 	if (err && err != -ENOENT)
 		return err;
 	if (err || val.mv_size != sizeof(*rec))
-		return pbft_store_refuse(st, -EINVAL, "the database is damaged: it has no log head");
+		return lacks(st, "it has no log head");
 	rec = val.mv_data;
 	head->seq = le64_to_cpu(rec->seq);
 	head->time = le64_to_cpu(rec->time);
@@ -121,8 +127,7 @@ int pbft_store_load_tree(struct pbft_store *st, const struct pbft_store_view *v,
 		if (err && err != -ENOENT)
 			return err;
 		if (err || val.mv_size != sizeof(c))
-			return pbft_store_refuse(st, -EINVAL,
-						 "the database is damaged: its digest tree is incomplete");
+			return lacks(st, "its digest tree is incomplete");
 		memcpy(c, val.mv_data, sizeof(c));
 		for (i = 0; i < PBFT_TREE_FANOUT; i++)
 			tree->page[mid * PBFT_TREE_FANOUT + i] = pbft_tree_node_of(&c[i]);

@@ -150,6 +150,7 @@ void *pbft_scratch_alloc(struct pbft_store *st, u64 len)
 		close(fd);
 	if (!rc)
 		return buf;
+	st->met_full_disk |= rc == ENOSPC || rc == EDQUOT;
 	snprintf(st->err, sizeof(st->err), "%s: cannot make a temporary file of %llu bytes for a page: %s",
 		 st->opts.dir, (unsigned long long)len, strerror(rc));
 	return NULL;

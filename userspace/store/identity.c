@@ -118,7 +118,7 @@ int pbft_store_check_identity(struct pbft_store *st)
 	rec = v.mv_data;
 	if (err || v.mv_size != sizeof(*rec) ||
 	    memcmp(rec->magic, FORMAT_MAGIC, sizeof(rec->magic)))
-		return pbft_store_refuse(st, -EINVAL, "this is not a database of pbftd");
+		return pbft_store_unrecognized(st, "this is not a database of pbftd");
 	if (le32_to_cpu(rec->version) < FORMAT_KV || le32_to_cpu(rec->version) > FORMAT_MAX)
 		return pbft_store_error(st, -EINVAL, "%s: the database has format %u, this program knows formats %u to %u",
 					o->dir, le32_to_cpu(rec->version), FORMAT_KV,

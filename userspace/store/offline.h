@@ -11,6 +11,8 @@
 #define PBFT_LEASE_CLOCK_FILE	"lease-clock"	/* see pbftd/votes/ticker_file.c */
 #define PBFT_FETCHED_FILE	"fetched"	/* but not installed yet (replace/stage.c) */
 #define PBFT_RETENTION_FILE	"retention"	/* see pbftd/votes/retention.c */
+#define PBFT_SUSPECT_FILE	"suspect"	/* see pbft_store_set_suspect() */
+#define PBFT_DAMAGED_FILE	"data.mdb.damaged."	/* the start of such a name (set_aside.c) */
 
 /* Value of pbft_store_opts.self: the database belongs to the first replica that opens it. */
 #define PBFT_SELF_ANY		0xffffffffu

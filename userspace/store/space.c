@@ -14,6 +14,8 @@
 #define STEP_PAGES	65536
 #define RUN_PAGES	2048	/* max. pages to deallocate in one system call */
 #define COMMIT_MAX	(1ull << 30)	/* no commit fills more holes than this */
+/* A quota does not show in the free space, so a disk counts as full for this long after an error. */
+#define STAYS_FULL	(3600 * NSEC_PER_SEC)
 
 /* Reads the table of free pages as of the last commit. */
 struct free_list {
@@ -228,20 +230,25 @@ int pbft_store_reclaim_now(struct pbft_store *st)
 	return ret;
 }
 
-void pbft_store_make_room(struct pbft_store *st, u64 more)
+static bool may_fill_disk(const struct pbft_store *st, u64 more)
 {
 	struct statvfs fs;
 	struct stat file;
 	u64 holes;
 
-	if (st->opts.read_only || fstat(data_fd(st), &file))
-		return;
+	if (st->opts.full_at && now_ns() - st->opts.full_at < STAYS_FULL)
+		return true;
+	if (fstat(data_fd(st), &file))
+		return false;
 	holes = file.st_size - min_t(u64, file.st_size, 512ull * file.st_blocks);
 	/* A file system that reports no size, such as ramfs, imposes no limit. */
-	if (!(holes + more) || fstatvfs(data_fd(st), &fs) || !fs.f_blocks ||
-	    (u64)fs.f_bavail * fs.f_frsize >= min(holes, COMMIT_MAX) + more)
-		return;
+	return holes + more && !fstatvfs(data_fd(st), &fs) && fs.f_blocks &&
+	       (u64)fs.f_bavail * fs.f_frsize < min(holes, COMMIT_MAX) + more;
+}
+
+void pbft_store_make_room(struct pbft_store *st, u64 more)
+{
 	/* The commit may succeed all the same, and otherwise reports its own error. */
-	if (pbft_store_reclaim_now(st))
+	if (!st->opts.read_only && may_fill_disk(st, more) && pbft_store_reclaim_now(st))
 		st->err[0] = 0;
 }

@@ -38,8 +38,9 @@ int pbft_store_reclaim(struct pbft_store *st, u64 *next, u64 ns);
  */
 int pbft_store_reclaim_now(struct pbft_store *st);
 /*
- * Call pbft_store_reclaim_now() if the disk has no room for the file's holes and @more bytes. LMDB
- * fills the holes before it reuses newer free pages, and cannot repeat a commit that has failed.
+ * Call pbft_store_reclaim_now() if the disk has no room for the file's holes and @more bytes, or
+ * has lately been full (st->opts.full_at). LMDB fills the holes before it reuses newer free pages,
+ * and cannot repeat a commit that has failed.
  */
 void pbft_store_make_room(struct pbft_store *st, u64 more);
 

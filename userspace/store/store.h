@@ -171,6 +171,10 @@ int pbft_store_checkpoint_collect(struct pbft_store *st, bool wait, struct pbft_
 				  struct pbft_digest *root);
 /* Has a checkpoint been started whose result has not been collected yet? */
 bool pbft_store_checkpoint_pending(const struct pbft_store *st);
+/* Return the last batch whose commit is known to have succeeded. */
+u64 pbft_store_durable(const struct pbft_store *st);
+/* Return for how many nanoseconds the thread has worked on its commit at time @now, or 0. */
+u64 pbft_store_commit_age(const struct pbft_store *st, u64 now);
 /*
  * Return a descriptor that becomes readable when the thread has committed the pending checkpoint,
  * or -1 if there is no thread to wait for.
@@ -306,6 +310,23 @@ int pbft_store_prealloc_lock(struct pbft_store *st);
 /* Sync the database directory and its parent, so that new entries are durable. */
 int pbft_store_sync_dirs(struct pbft_store *st);
 
+/* ---- a database that is beyond repair (set_aside.c) ----------------------------- */
+
+/* A file in @dir marks its database as suspect, so that the next start verifies its structure. */
+void pbft_store_set_suspect(const char *dir, bool suspect);
+bool pbft_store_is_suspect(const char *dir);
+/* Is @sig one that LMDB raises on a damaged database? */
+bool pbft_is_crash_signal(int sig);
+/* Mark the database in @dir as suspect if this process ever dies of such a signal. */
+void pbft_store_note_crashes(const char *dir);
+/* Refuse a file that is not our database for reason @why, or has ceased to be. Return -EINVAL. */
+int pbft_store_unrecognized(struct pbft_store *st, const char *why);
+/*
+ * Rename the file of @st, which holds the lock, and log the error @why. The caller then closes @st,
+ * and the next pbft_store_open() begins an empty database. Return 0, or -errno with st->err.
+ */
+int pbft_store_set_aside(struct pbft_store *st, const char *why);
+
 /* ---- key rotation (identity.c) ----------------------------------------------------- */
 
 /* Get the generation of the session keys that this replica used last, or return -ENOENT. */
@@ -313,10 +334,12 @@ int pbft_store_generation(struct pbft_store *st, u8 *generation);
 /* Record the generation of this replica's session keys. It is durable on return. */
 int pbft_store_set_generation(struct pbft_store *st, u8 generation);
 
-/* ---- verification (verify/check.c, lifecycle/precheck.c) -------------------- */
+/* ---- verification (verify/, lifecycle/precheck.c) --------------------------- */
 
 /* Verify all values, digests, indexes and snapshots. Return 0, or -errno with st->err. */
 int pbft_store_verify(struct pbft_store *st);
+/* Verify LMDB's pages, while nobody writes them. Return 0, or -errno with st->err. */
+int pbft_store_verify_structure(struct pbft_store *st);
 /*
  * After a machine crash, verify what has changed since the second-to-last checkpoint: single keys
  * where that is possible, and otherwise whole pages. Older data is left to the background scrub,
@@ -325,7 +348,7 @@ int pbft_store_verify(struct pbft_store *st);
 int pbft_store_verify_recent(struct pbft_store *st);
 /*
  * Check an existing database in a child process, because a damaged one may crash its reader. Return
- * 0, or -errno with an error message in @err.
+ * 0, or -errno with an error message in @err. With @opts->replaceable, damage is -EUCLEAN.
  */
 int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
 			size_t errlen);

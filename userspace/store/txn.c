@@ -24,10 +24,13 @@ int pbft_store_fail(struct pbft_store *st, const char *what, int rc)
 	if (rc == MDB_MAP_FULL)
 		return pbft_store_error(st, -ENOSPC, "%s: cannot map %zu bytes of address space for the database: is there a limit (ulimit -v)?",
 					st->opts.dir, st->opts.space);
-	if (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND)
+	/* MDB_BAD_TXN follows one of the others in a transaction that went on, as the scrub's does. */
+	if (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND || rc == MDB_INCOMPATIBLE ||
+	    rc == MDB_CURSOR_FULL || rc == MDB_PAGE_FULL || rc == MDB_BAD_TXN)
 		return pbft_store_damaged(st, "its keys are out of order, or its B-tree is broken");
 	if (rc == MDB_BAD_VALSIZE)
 		return pbft_store_damaged(st, "a record names a key of an impossible length");
+	st->met_full_disk |= rc == ENOSPC || rc == EDQUOT;
 	snprintf(st->err, sizeof(st->err), "%s: cannot %s: %s", st->opts.dir, what,
 		 mdb_strerror(rc));
 	return rc == ENOMEM ? -ENOMEM : rc == ENOSPC || rc == EDQUOT || rc == EFBIG ? -ENOSPC : -EIO;
@@ -154,6 +157,9 @@ int pbft_store_end_txn(struct pbft_store *st)
 	st->txn = NULL;
 	pbft_undo_ended(st, !rc);
 	pbft_sums_ended(st, !rc);
+	/* LMDB writes a page to where its header says, so damage can cause any error. */
+	if (rc && rc != ENOSPC && rc != EDQUOT && st->opts.replaceable)
+		pbft_store_set_suspect(st->opts.dir, true);
 	return rc ? pbft_store_fail(st, "commit", rc) : 0;
 }
 

@@ -5,16 +5,24 @@
  * net.core.rmem_max and wmem_max, which a network namespace cannot set. Each fdatasync() takes
  * 40 ms longer if $SLOW_DISK is set, and hangs while the file of that name exists. $SLOW_FILE
  * limits that to one file. From the call with the number $FLUSH_FAILS on, it fails. With $NO_USERS,
- * looking up a user aborts, as glibc does if it runs out of memory there.
+ * looking up a user aborts, as glibc does if it runs out of memory there. While a file
+ * named quota.NAME is in the directory $QUOTA, writes to NAME fail with EDQUOT. Punching a hole
+ * removes those files.
  */
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
 #include <openssl/evp.h>
 #include <pwd.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #define REAL(function)	((typeof(function) *)dlsym(RTLD_NEXT, #function))
@@ -86,4 +94,42 @@ int fdatasync(int fd)
 		return -1;
 	}
 	return REAL(fdatasync)(fd);
+}
+
+static int exceeds_quota(int fd)
+{
+	char path[PATH_MAX], name[PATH_MAX] = "";
+
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	if (!getenv("QUOTA") || readlink(path, name, sizeof(name) - 1) < 0 || name[0] != '/')
+		return 0;
+	snprintf(path, sizeof(path), "%s/quota.%s", getenv("QUOTA"), strrchr(name, '/') + 1);
+	if (access(path, F_OK))
+		return 0;
+	errno = EDQUOT;
+	return 1;
+}
+
+ssize_t pwrite(int fd, const void *data, size_t len, off_t at)
+{
+	return exceeds_quota(fd) ? -1 : REAL(pwrite)(fd, data, len, at);
+}
+
+ssize_t writev(int fd, const struct iovec *parts, int count)
+{
+	return exceeds_quota(fd) ? -1 : REAL(writev)(fd, parts, count);
+}
+
+int fallocate(int fd, int mode, off_t at, off_t len)
+{
+	char pattern[PATH_MAX];
+	glob_t found;
+
+	snprintf(pattern, sizeof(pattern), "%s/quota.*", getenv("QUOTA") ?: "");
+	if (getenv("QUOTA") && mode & FALLOC_FL_PUNCH_HOLE && !glob(pattern, 0, NULL, &found)) {
+		for (size_t i = 0; i < found.gl_pathc; i++)
+			unlink(found.gl_pathv[i]);
+		globfree(&found);
+	}
+	return REAL(fallocate)(fd, mode, at, len);
 }

@@ -30,8 +30,11 @@ struct daemon {
 	/* An earlier run of pbftd may have executed and answered the batches up to this number. */
 	u64 executed;
 	bool no_tentative;	/* tentative execution is off, because the service has failed */
+	bool reopen;		/* the store has failed, so a restart of the replica closes it */
+	u64 full_seq;		/* the last durable batch at the last restart for a full disk */
 	char damage[PBFT_ERR_MAX];	/* the error for which the replica restarts, or "" */
-	u64 no_damage_until;	/* so long we recall that all pages matched after such a restart */
+	/* The last such restart found no damage, so before this time a second one ends the daemon. */
+	u64 no_damage_until;
 	char err[PBFT_ERR_MAX + 256];
 };
 

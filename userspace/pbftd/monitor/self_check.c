@@ -289,17 +289,6 @@ static u32 put_membership(struct pbft_self_check *c, struct pbft_daemon_report *
 	       (m->listeners.clone.found ? PBFT_DF_CLONED : 0);
 }
 
-static bool has_long_commit(struct pbft_self_check *c, u64 now)
-{
-	if (!c->store || !pbft_store_checkpoint_pending(c->store))
-		return false;
-	if (c->commit != c->store->committed || !c->commit_at) {
-		c->commit = c->store->committed;
-		c->commit_at = now;
-	}
-	return now - c->commit_at > PBFT_OVERDUE;
-}
-
 static u32 replica_flags(const struct pbft_backend *b)
 {
 	return (b->store_full ? PBFT_DF_STORE_FULL : 0) |
@@ -360,7 +349,7 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 	if (c->store && pbft_service_of(c->store)->retain && !c->o->retain_given &&
 	    !(file && file->retain))
 		r->flags |= cpu_to_le32(PBFT_DF_NO_RETAIN);
-	if (has_long_commit(c, now))
+	if (c->store && pbft_store_commit_age(c->store, now) > PBFT_OVERDUE)
 		r->flags |= cpu_to_le32(PBFT_DF_LONG_COMMIT);
 	if (has_empty_role(c->manager->members.rules))
 		r->flags |= cpu_to_le32(PBFT_DF_EMPTY_ROLE);

@@ -27,8 +27,6 @@ struct pbft_self_check {
 	u64 files_at;		/* when @file_flags was last updated */
 	/* The pending membership change, and when we first saw it. */
 	u64 pending, pending_at;
-	/* The batch of the database's unfinished commit, and when we first saw that commit. */
-	u64 commit, commit_at;
 };
 
 void pbft_self_check_begin(struct pbft_self_check *c, const struct options *o,

@@ -10,6 +10,7 @@
 #include "lib/health/activity.h"
 #include "lib/log/log.h"
 #include "lib/netlink/control_socket.h"
+#include "lib/util/clock.h"
 #include "store/cache.h"
 #include "store/offline.h"
 #include "store/replace/install.h"
@@ -69,7 +70,7 @@ static int open_dbis(struct pbft_store *st, bool create)
 		rc = mdb_dbi_open(st->txn, dbs[i].name, create ? MDB_CREATE : 0,
 				  dbs[i].dbi);
 		if (rc == MDB_NOTFOUND)
-			return pbft_store_refuse(st, -EINVAL, "this is not a database of pbftd");
+			return pbft_store_unrecognized(st, "this is not a database of pbftd");
 		if (rc)
 			return pbft_store_fail(st, "open a table", rc);
 	}
@@ -245,9 +246,9 @@ static int open_env(struct pbft_store *st)
 		return pbft_store_error(st, -ENOMEM, "%s: cannot map %zu MB of address space for the database: raise the limit (ulimit -v, LimitAS=), or lower --map-size",
 					st->opts.dir, st->opts.space >> 20);
 	if (rc == MDB_VERSION_MISMATCH || (rc == MDB_INVALID && is_of_other_lmdb(st)))
-		return pbft_store_refuse(st, -EINVAL, "data.mdb is of another version of LMDB; 0.9 and 1.0 cannot read each other's files. Put the earlier library back, or, on one machine at a time, move data.mdb away so that the replica fetches the state");
+		return pbft_store_refuse(st, -EINVAL, "data.mdb is of another version of LMDB; 0.9 and 1.0 cannot read each other's files. Put the earlier library back, or, only if the cluster works without this replica, move data.mdb away so that it fetches the state");
 	if (rc == MDB_INVALID || rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND)
-		return pbft_store_refuse(st, -EINVAL, "data.mdb is damaged, or not an LMDB database");
+		return pbft_store_unrecognized(st, "data.mdb is damaged, or not an LMDB database");
 	return rc ? pbft_store_fail(st, "open the database", rc) : 0;
 }
 
@@ -279,13 +280,13 @@ static bool is_daemons_file(const char *name)
 	static const char *const names[] = {
 		".", "..", "lock.mdb", PBFT_MEMBERS_DIR, PBFT_STORE_LOCK, PBFT_CHECKPOINTS_FILE,
 		PBFT_CONTROL_FILE, PBFT_LAST_ERROR_FILE, PBFT_ACTIVITY_FILE, PBFT_LEASE_CLOCK_FILE,
-		PBFT_RETENTION_FILE, PBFT_FETCHED_FILE, "lost+found",
+		PBFT_RETENTION_FILE, PBFT_FETCHED_FILE, PBFT_SUSPECT_FILE, "lost+found",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
 		if (!strcmp(name, names[i]))
 			return true;
-	return false;
+	return !strncmp(name, PBFT_DAMAGED_FILE, strlen(PBFT_DAMAGED_FILE));
 }
 
 /* Return 1 if the directory has a database, 0 if it is empty or new, or -errno. */
@@ -321,8 +322,7 @@ static int probe_dir(struct pbft_store *st)
 	return st->opts.read_only ? pbft_store_refuse(st, -EINVAL, "there is no database") : 0;
 }
 
-/* If @was_full, an attempt has just failed for lack of space, which a quota does not let us foresee. */
-static int open_parts(struct pbft_store *st, bool was_full)
+static int open_parts(struct pbft_store *st)
 {
 	int exists = probe_dir(st), err;
 
@@ -341,7 +341,7 @@ static int open_parts(struct pbft_store *st, bool was_full)
 	}
 	err = pbft_store_prealloc_lock(st) ?: open_env(st);
 	if (!err && exists)
-		pbft_store_make_room(st, was_full ? U64_MAX / 2 : START_ROOM);
+		pbft_store_make_room(st, START_ROOM);
 	err = err ?: load(st);
 	if (err || exists)
 		return err;
@@ -374,8 +374,8 @@ static void free_store(struct pbft_store *st)
 	free(st);
 }
 
-static int try_open(struct pbft_store **out, const struct pbft_store_opts *opts, bool was_full,
-		    char *err, size_t errlen)
+static int try_open(struct pbft_store **out, const struct pbft_store_opts *opts, char *err,
+		    size_t errlen)
 {
 	struct pbft_store *st = calloc(1, sizeof(*st));
 	int rc;
@@ -391,12 +391,15 @@ static int try_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 	if (!st->opts.map_size)
 		st->opts.map_size = PBFT_STORE_MAP_DEFAULT;
 	st->limit = st->opts.map_size;
-	rc = pbft_store_explain(st, open_parts(st, was_full));
+	rc = pbft_store_explain(st, open_parts(st));
+	if (rc && opts->replaceable && (st->met_damage || rc == -EUCLEAN))
+		rc = (opts->read_only ? 0 : pbft_store_set_aside(st, st->err)) ?: -EUCLEAN;
 	if (rc) {
 		snprintf(err, errlen, "%s", st->err);
 		free_store(st);
 		return rc;
 	}
+	st->met_damage = false;		/* such damage has cost only earlier snapshots */
 	*out = st;
 	return 0;
 }
@@ -404,9 +407,14 @@ static int try_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 		    char *err, size_t errlen)
 {
-	const int rc = try_open(out, opts, false, err, errlen);
+	const int rc = try_open(out, opts, err, errlen);
+	struct pbft_store_opts again = *opts;
 
-	return rc == -ENOSPC ? try_open(out, opts, true, err, errlen) : rc;
+	if (opts->read_only || (rc != -ENOSPC && rc != -EUCLEAN))
+		return rc;
+	if (rc == -ENOSPC)
+		again.full_at = now_ns();
+	return try_open(out, &again, err, errlen);
 }
 
 void pbft_store_close(struct pbft_store *st)

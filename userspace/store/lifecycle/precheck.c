@@ -13,6 +13,8 @@
 #include <unistd.h>
 #include "store/store.h"
 
+#define REMEDY	"; move data.mdb away only if the cluster works without this replica, which then fetches the state"
+
 /*
  * Set *@crashed if the whole machine may have crashed during the last run. The database may then be
  * a mix of old and new pages, because a disk may acknowledge a flush that it has not done. A crash
@@ -52,11 +54,16 @@ static int open_and_verify(const struct pbft_store_opts *opts, char *err, size_t
 	if (rc)
 		return rc;
 	rc = machine_crashed(st, &crashed);
+	if (!rc && opts->replaceable && pbft_store_is_suspect(opts->dir))
+		rc = pbft_store_verify_structure(st);
 	if (!rc && (crashed || opts->check))
 		rc = opts->check ? pbft_store_verify(st) : pbft_store_verify_recent(st);
+	if (pbft_store_explain(st, rc) && st->met_damage && opts->replaceable)
+		rc = -EUCLEAN;
 	if (rc)
-		snprintf(err, errlen, "%s%s", st->err, crashed ?
-			 " (the machine stopped while it was in use): move it away and start with an empty one, the other replicas have the state" : "");
+		snprintf(err, errlen, "%s%s%s", st->err,
+			 crashed ? " (the machine stopped while it was in use)" : "",
+			 crashed && st->met_damage && !opts->replaceable ? REMEDY : "");
 	pbft_store_close(st);
 	return rc;
 }
@@ -107,26 +114,13 @@ static int read_report(int fd, int stop_fd, struct child_report *w)
 	return got;
 }
 
-/* Did the child die of a signal that LMDB raises on a damaged database? */
-static bool died_of_corruption(int status)
-{
-	static const int signals[] = { SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL };
-	u32 i;
-
-	for (i = 0; i < ARRAY_SIZE(signals); i++)
-		if (WIFSIGNALED(status) && WTERMSIG(status) == signals[i])
-			return true;
-	return false;
-}
-
 static int report_child_exit(const struct pbft_store_opts *opts, int status, char *err,
 			     size_t errlen)
 {
-	if (died_of_corruption(status)) {
-		snprintf(err, errlen,
-			 "%s: the database is damaged: reading it failed; move it away and start with an empty one, the other replicas have the state",
-			 opts->dir);
-		return -EIO;
+	if (WIFSIGNALED(status) && pbft_is_crash_signal(WTERMSIG(status))) {
+		snprintf(err, errlen, "%s: the database is damaged: reading it failed%s", opts->dir,
+			 opts->replaceable ? "" : REMEDY);
+		return opts->replaceable ? -EUCLEAN : -EIO;
 	}
 	snprintf(err, errlen, "%s: the process that checks the database was ended%s%s: start again",
 		 opts->dir, WIFSIGNALED(status) ? " by a signal: " : "",
@@ -185,5 +179,7 @@ int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
 	rc = run(opts, fds, err, errlen);
 	sigaction(SIGCHLD, &before, NULL);
 	close(fds[0]);
+	if (!rc && opts->replaceable)
+		pbft_store_set_suspect(opts->dir, false);
 	return rc;
 }
