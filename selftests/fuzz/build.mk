@@ -33,7 +33,7 @@ $(foreach t,db xfer changes mvcc open,$(eval fuzz-$(t)-mocks := db) \
 fuzz-open-lib += $(call fuzz-wrap,pbft_signature_verify)
 fuzz-etcd-mocks := hash
 fuzz-etcd-src := $(filter-out %/main.c,$(etcd-own-src)) $(etcd-api).c \
-	userspace/gateway/common/peer.c
+	$(addprefix userspace/gateway/common/,metrics.c outage.c peer.c)
 fuzz-etcd-lib := $(etcd-libs)
 $(fuzz-dir)/targets/fuzz-etcd-cflags := -isystem $(B)/gen
 $(call fuzz-objects,$(etcd-own-src) $(fuzz-dir)/targets/fuzz-etcd.c): $(etcd-api).h

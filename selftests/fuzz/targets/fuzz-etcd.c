@@ -226,7 +226,7 @@ static void run(struct gateway *g, int fd)
 
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 {
-	struct gateway g = { .timeout = NSEC_PER_SEC };
+	struct gateway g = { .timeout = NSEC_PER_SEC, .outage.service = "mvcc" };
 	struct buf b = { 0 };
 	int fds[2];
 
