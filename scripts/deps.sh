@@ -10,6 +10,7 @@
 #   fuzz    clang and its sanitizers
 #   model   the model checker spin
 #   redis   what Redis' own tests need
+#   alerts  Prometheus, for the test of the alerts; Debian also starts it as a service
 #   ssh     the client, and a library of the server, for the test of pbft-compare
 #   archives LMDB's tools, for the soak and the scripts in selftests/released
 #   install what the tests of DKMS and package installation need
@@ -90,6 +91,7 @@ for group; do
 	fuzz) wanted="$wanted clang llvm libclang-rt-dev python3 xz-utils" ;;
 	model) wanted="$wanted spin gcc libc6-dev" ;;
 	redis) wanted="$wanted tcl dpkg-dev" ;;
+	alerts) wanted="$wanted prometheus" ;;
 	ssh) wanted="$wanted openssh-client libwrap0" ;;
 	archives) wanted="$wanted lmdb-utils" ;;
 	install) wanted="$wanted $install $kmod" ;;

@@ -23,7 +23,7 @@ all_exist()
 {
 	cat "$files/alerts.yml" "$files/grafana.json" "$USER_TEST/Documentation/operate/monitoring.rst" |
 		grep -o 'pbft_[a-z_]*[a-z]\b' |
-		grep -v '^pbft_cluster\|^pbft_etcd_' | sort -u >used
+		grep -v '^pbft_cluster\|^pbft_\(etcd\|redis\|client\)_' | sort -u >used
 	sed 's/^# TYPE //; s/[ {].*//' page | sort -u | comm -13 - used | sed 's/^/# no /' | grep . &&
 		return 1
 	[ -s used ]
@@ -42,6 +42,15 @@ all_described()
 	     END { exit bad || !types || helps != types }' page
 }
 
+all_provoked()
+{
+	sed -n 's/^ *- alert: //p' "$files/alerts.yml" | sort >rules
+	sed -n 's/^\t*\(recorded_\)\{0,1\}fires \(Pbft[A-Za-z]*\).*/\2/p' \
+		"$USER_TEST"/selftests/alerts/*.sh | sort -u >provoked
+	[ -s rules ] && ! comm -23 rules provoked | sed 's/^/# nothing provokes /' | grep .
+}
+
+check "a test in selftests/alerts provokes each alert" all_provoked
 new_cluster
 start 0 --genesis --metrics "$port" --journal j0 --journal-size 16M
 for i in 1 2 3; do start $i --genesis; done

@@ -30,7 +30,7 @@ signal() { kill "-$1" "$(cat pid.2)" "$(cat pid.3)"; }
 # Only a gateway with TLS has the expiry of its certificate.
 monitored_metrics_exist()
 {
-	cat "$USER_TEST"/Documentation/monitoring/* | grep -oE '(pbft_etcd|process)_[a-z_]*' |
+	cat "$USER_TEST"/Documentation/monitoring/* | grep -oE '(pbft_etcd|pbft_client|process)_[a-z_]*' |
 		grep -v certificate_expiry | sort -u >used
 	says a metrics ' 200$' && [ -s used ] &&
 		! sed 's/[ {].*//' page | sort -u | comm -13 - used | sed 's/^/# no /' | grep .

@@ -8,6 +8,7 @@
  * looking up a user aborts, as glibc does if it runs out of memory there. While a file
  * named quota.NAME is in the directory $QUOTA, writes to NAME fail with EDQUOT. Punching a hole
  * removes those files.
+ * While the file $BROKEN_DISK exists, fdatasync() of $SLOW_FILE fails.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -85,11 +86,13 @@ static int is_slow(int fd)
 int fdatasync(int fd)
 {
 	const char *hangs = getenv("SLOW_DISK"), *fails = getenv("FLUSH_FAILS");
+	const char *broken = getenv("BROKEN_DISK");
 	static int calls;
 
 	while (hangs && is_slow(fd) && !usleep(40000) && !access(hangs, F_OK))
 		;
-	if (fails && __atomic_add_fetch(&calls, 1, __ATOMIC_RELAXED) >= atoi(fails)) {
+	if ((fails && __atomic_add_fetch(&calls, 1, __ATOMIC_RELAXED) >= atoi(fails)) ||
+	    (broken && is_slow(fd) && !access(broken, F_OK))) {
 		errno = EIO;
 		return -1;
 	}
