@@ -7,7 +7,9 @@
  * The environment variable BYZANTINE is a comma-separated list of the behaviours below, of which
  * each answer gets one at random; the default is all of them. FORGE=OLD:NEW also replaces the text
  * OLD in every result with NEW, which must have the same length. The behaviour also decides how the
- * results of VALUES, WATCH and MANY are wrong.
+ * results of VALUES, WATCH and MANY are wrong. With BYZANTINE=text, that replacement is the only lie.
+ *
+ * LIE_TO=ID restricts the lies to one client, and LIE_ABOUT=OPCODE to one kind of operation.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +17,7 @@
 
 #include "apply/waiters.h"
 #include "core/base/packed.h"
+#include "core/base/subclient.h"
 #include "pbftd/votes/ticker.h"
 #include "services/mvcc/mvcc.h"
 
@@ -185,13 +188,23 @@ static void falsify_bulk(const u8 *op, u32 op_len, u8 *result, u32 *len, enum be
 	logged |= 1u << opcode;
 }
 
-static enum behaviour falsify(const u8 *op, u32 op_len, u8 *result, u32 *len)
+static bool is_selected(const char *variable, u32 value)
+{
+	return !getenv(variable) || strtoul(getenv(variable), NULL, 0) == value;
+}
+
+static enum behaviour falsify(u32 client, const u8 *op, u32 op_len, u8 *result, u32 *len)
 {
 	const enum behaviour b = choose();
 
 	if (op_len < 2 || !*len || (!op[0] && !pbft_packed_check(op, op_len)))
 		return FORGE;	/* leave the daemons' internal operations alone */
+	if (!is_selected("LIE_TO", pbft_subclient_owner(client)) ||
+	    !is_selected("LIE_ABOUT", op[1] & ~MVCC_SPARSE))
+		return FORGE;
 	replace_text(result, *len);
+	if (!strcmp(getenv("BYZANTINE") ?: "", "text"))
+		return FORGE;
 	if (op[0] != MVCC_MAGIC) {
 		result[*len - 1] ^= 1;
 	} else if ((op[1] & ~MVCC_SPARSE) >= MVCC_OP_VALUES && (op[1] & ~MVCC_SPARSE) <= MVCC_OP_MANY &&
@@ -220,7 +233,7 @@ static int falsify_batch(int err, const struct pbft_store_req *reqs, u32 count,
 	for (u32 i = 0; !err && i < count; i++) {
 		struct pbft_store_result *r = &res->r[res->count - count + i];
 
-		falsify(reqs[i].op, reqs[i].op_len, res->bytes.data + r->off, &r->len);
+		falsify(reqs[i].client, reqs[i].op, reqs[i].op_len, res->bytes.data + r->off, &r->len);
 	}
 	return err;
 }
@@ -244,8 +257,8 @@ int __wrap_pbft_apply_read(struct pbft_store *st, const struct pbft_read *read,
 			   struct pbft_result *res, u64 *since)
 {
 	const int ret = __real_pbft_apply_read(st, read, res, since);
-	const enum behaviour b = ret > 0 ? falsify(read->op, read->op_len, (u8 *)res->data, &res->len) :
-					   FORGE;
+	const enum behaviour b = ret > 0 ? falsify(read->client, read->op, read->op_len, (u8 *)res->data,
+						   &res->len) : FORGE;
 
 	withhold = b == SILENT;
 	if (st->apply->waiters && (b == EAGER || b == COMPACTED || b == SILENT))

@@ -10,8 +10,10 @@ import argparse
 import mmap
 import os
 import random
+import re
 import shutil
 import signal
+import socket
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -325,6 +327,16 @@ class Soak:
                             f"no growth beyond {allowed / MB:.1f} MB: {kind} " +
                             ", ".join(f"{name} {size / MB:+.1f}" for name, size in growth.items()))
 
+    def check_naming(self) -> None:
+        with socket.create_connection(self.cluster.endpoint.rsplit(":", 1), PATIENCE) as gateway:
+            gateway.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
+            page = gateway.makefile().read()
+        compared = sum(map(int, re.findall(r"(?m)^pbft_client_compared_replies\S+ (\d+)", page)))
+        named = re.findall(r"replica \d+ \S+ (?:contradicted|cannot be checked)",
+                           self.log("gateway"))
+        self.report(compared > 0 and not named, "the gateway has reported no replica, in "
+                                                f"{compared} compared replies: {named}")
+
     def check_freed(self, before: int) -> None:
         """Delete the instances, and look at the kernel's memory. A replica's own figure lacks a
         batch whose last reference was lost, and while it runs, its cache of reads hides that.
@@ -370,6 +382,7 @@ class Soak:
                     f"the history is right: {''.join(verdict[-1:])}")
         self.logs += "".join(self.log(f"log-{i}") for i in self.running)
         self.report("damage" not in self.logs, "no replica has found damage in its database")
+        self.check_naming()
         if options.kernel:
             self.check_freed(before)
         print(f"# longest wait {max(second[1] for second in self.seconds())} ms, "

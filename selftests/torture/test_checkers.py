@@ -78,6 +78,15 @@ def test_wrong_results():
               check_until_it_fails, run)
 
 
+def test_naming():
+    with cluster() as (run, machines):
+        # The monitor is to take this replica for a correct one, whose checkpoints it does not see.
+        run.cluster.ended.add(machines[2])
+        machines[2].set_forger("byzantine-pbftd")
+        fails("a correct replica that a client names fails the run", "is named by",
+              run.monitor.progress, 1000)
+
+
 def test_recovery():
     with cluster() as (run, machines):
         machines[0].send_signal(signal.SIGSEGV)
@@ -246,7 +255,7 @@ def test_plans():
 
 top = os.getcwd()
 for test in (test_plans, test_ledger, test_revisions, test_executed_once, test_lateness,
-             test_gateway_views, test_agreed_time, test_wrong_results, test_recovery,
+             test_gateway_views, test_agreed_time, test_wrong_results, test_naming, test_recovery,
              test_lasting_faults, test_slow_fill):
     test()
 print(f"1..{len(results)}", flush=True)

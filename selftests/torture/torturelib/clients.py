@@ -15,6 +15,7 @@ from typing import Optional, Protocol
 
 import pbft
 
+from . import naming
 from .cluster import ADMIN_CLIENT, CONF
 from .common import LIBRARY, PROGRAMS, Failure
 
@@ -61,7 +62,7 @@ class RegisteredClient:
         self.files = private_conf(f"client-{number}"), f"keys/client-{key}.key"
         self._logged, self._remote = logged, remote
         with another_machine(f"client-{number}") if remote else contextlib.nullcontext():
-            self.pbft = pbft.Client(*self.files, timeout=timeout)
+            self.pbft = naming.Client(*self.files, timeout=timeout)
 
     @contextlib.contextmanager
     def _answered(self) -> Iterator[None]:
@@ -73,7 +74,7 @@ class RegisteredClient:
             # Replicas that have all just started may give the id to another machine.
             if not self._remote:
                 raise
-            self.pbft, self._remote = pbft.Client(*self.files, timeout=TIMEOUT), False
+            self.pbft, self._remote = naming.Client(*self.files, timeout=TIMEOUT), False
             raise Unknown(error) from None
 
     def put(self, key: str, value: bytes) -> None:

@@ -209,6 +209,16 @@ class Faults:
         self._count_injections("allocation", victim)
         victim.injector.alloc_rate = rate
 
+    def _await_naming(self, liar: Machine) -> None:
+        def is_named() -> bool:
+            return liar.address in self.monitor.naming.named()
+
+        def may_lie() -> bool:
+            return liar not in self.unreachable and liar in self.monitor.members().voters
+
+        self.monitor.wait(f"a client to name {liar}", lambda: is_named() or not may_lie(), 0.3)
+        self.monitor.log(f"{liar} is {'named' if is_named() else 'no longer asked'}")
+
     def wrong_results(self) -> None:
         # Only one machine is ever Byzantine, because it may keep wrong results in its state.
         known = [machine for machine in self.cluster.machines
@@ -219,6 +229,9 @@ class Faults:
         if victim.programs == PROGRAMS:
             victim.set_forger("byzantine-pbftd" if mvcc else "stale-pbftd")
             self._undo.append(lambda: victim.set_forger(""))
+            # The module's read cache answers for a daemon whose service merely reads stale values.
+            if mvcc or not victim.in_kernel:
+                self._checks.append(lambda: self._await_naming(victim))
         if mvcc:
             return
         self._count_injections("wrong-results", victim)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pbft
 
-from . import injector
+from . import injector, naming
 from .checkers import check_executed_once
 from .clients import TIMEOUT, RegisteredClient, Unknown, private_conf
 from .cluster import ADMIN_CLIENT, JOB_CLIENT
@@ -49,6 +49,9 @@ class Jobs(Workload):
         with self.running:
             key, process = self.launch(TIMEOUT, self._faults)
             error = process.communicate()[1].strip()
+        if error:
+            with open("jobs.log", "a", encoding="utf-8") as log:
+                print(error, file=log)
         if "no answer in time" in error:
             raise Unknown(error)
         if process.returncode:
@@ -57,7 +60,7 @@ class Jobs(Workload):
 
     def verify(self) -> None:
         # Open a new client, because an idle one knows no machine once all have been replaced.
-        reader = pbft.Client(self._conf, f"keys/client-{JOB_CLIENT}.key", timeout=TIMEOUT)
+        reader = naming.Client(self._conf, f"keys/client-{JOB_CLIENT}.key", timeout=TIMEOUT)
         while True:
             try:
                 # The workload "records" writes each of its keys once, too.

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 """One machine of the cluster: its files, and the pbftd that runs on it."""
+import contextlib
 import json
 import os
 import random
@@ -18,6 +19,18 @@ from .common import FIRST_MACHINE_HOST, HELPERS, PORT, PROGRAMS, Failure
 RESTART_DELAY = 0.3
 METRICS_PORT = 9100
 PROBE_SECONDS = 10
+
+
+def _await_session(leader: int) -> None:
+    """Wait for a killed daemon's children, as systemd does. A new one still has its sockets."""
+    def is_member(stat: Path) -> bool:
+        with contextlib.suppress(OSError):
+            state, _, _, session = stat.read_text().rpartition(")")[2].split()[:4]
+            return state != "Z" and int(session) == leader
+        return False
+
+    while any(map(is_member, Path("/proc").glob("[0-9]*/stat"))):
+        time.sleep(0.01)
 
 
 class Machine:
@@ -112,7 +125,8 @@ class Machine:
         with self.log.open("a") as log:
             print(f"--- {self._started:.3f}", *argv, file=log, flush=True)
             self._process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log,
-                                             stderr=log, env={**os.environ, **environment})
+                                             stderr=log, env={**os.environ, **environment},
+                                             start_new_session=True)
 
     def send_signal(self, number: signal.Signals) -> None:
         if self._process:
@@ -134,6 +148,7 @@ class Machine:
         if self._process:
             self._process.kill()
             self._process.wait()
+            _await_session(self._process.pid)
             self._process = None
         if self.in_kernel:
             self._pbftctl("del", self.name)

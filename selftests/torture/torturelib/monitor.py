@@ -10,6 +10,7 @@ from .checkers import Digests, check_agreed_time
 from .cluster import ADMIN_CLIENT, CLOCK_SKEW, CONF, Cluster, Members
 from .common import PROGRAMS, Failure
 from .machine import Machine
+from .naming import Naming
 from .workloads import Workload
 
 TICK = 0.05
@@ -20,6 +21,7 @@ class Monitor:
         self.cluster = cluster
         self.workloads = workloads
         self.digests = Digests()
+        self.naming = Naming()
         self.patience = patience
         self._checks = 0
 
@@ -34,8 +36,10 @@ class Monitor:
                 self.digests.add(machines[host].name, epoch, seq, digest, state)
         for machine in self.cluster.machines:
             machine.supervise()
+        self.naming.observe(self.cluster.machines)
         self._checks += 1
         if self._checks % 20 == 0:
+            self.naming.check()
             self._restart_failed_journals()
         for workload in self.workloads:
             if workload.failure:

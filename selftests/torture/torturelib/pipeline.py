@@ -5,6 +5,7 @@ from typing import Optional, Union
 
 import pbft
 
+from . import naming
 from .clients import TIMEOUT, RegisteredClient, Unknown, encode_string, private_conf
 from .common import Failure
 from .plan import Plan
@@ -59,6 +60,7 @@ class Pipeline(Workload):
 
     async def _burst(self) -> None:
         client = self._async = self._async or pbft.AsyncClient(*self._arguments, timeout=TIMEOUT)
+        naming.note(client.standings())
         operations = [self._next() for _ in range(OPERATIONS)]
         results = await asyncio.gather(*(
             client.call(b"\2" + encode_string(key.encode()) if value is None else

@@ -126,6 +126,7 @@ class Run:
             monitor.wait_while_answered(f"the final reads of {workload.name}", workload,
                                         lambda: not workload.is_alive())
         monitor.check()
+        monitor.naming.check()
         self.history.check(Path("history"))
 
     @contextlib.contextmanager
