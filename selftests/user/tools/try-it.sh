@@ -51,8 +51,8 @@ repeats_transcript()
 		awk '(getline got <"out") <= 0 || substr(got, 1, length($0)) != $0 { exit 1 }'
 }
 sed -n '/^pbft> /,/^```/p' "$USER_TEST/README.md" | sed '$d' >transcript
-# doctor leaves its check of the results out if its daemon is too busy to answer at once.
-grep -q 'wrong results' transcript && retry 120 repeats_transcript
+# On a busy machine the liar may answer after the client has ended.
+grep -q 'replica 2 .* contradicted' transcript && retry 120 repeats_transcript
 ok $? "the README's transcript shows what make try prints" out
 awk -F '[|,] *' '/^\| `put` \|/ { print $3 + 0, $4 + 0 }' \
 	"$USER_TEST/Documentation/performance/machines.md" >figures
