@@ -106,7 +106,7 @@ check "doctor says that the database belongs to another service" \
 rm "$(db 3)/data.mdb"
 run 3 --service kv
 check "doctor says that the other replicas run another service" \
-	ended_with 'other replicas have the service mvcc.*delete data.mdb'
+	ended_with 'other replicas have the service mvcc.*data.mdb, move that away'
 rm "$(db 3)/data.mdb"
 run 3
 check "the replica votes after the advised steps" votes 3
