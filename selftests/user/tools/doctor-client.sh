@@ -90,9 +90,30 @@ for service in kv mvcc; do
 	new_cluster
 	for n in 0 1 3; do start $n --genesis --service $service; done
 	BYZANTINE=forge pbftd=byzantine-pbftd start 2 --genesis --service $service
-	kv 100 put key genuine || bail "the cluster does not answer"
+	kv 100 put key genuine 2>err || bail "the cluster does not answer"
 	shows "doctor finds the liar with a fixed cluster file and $service" 4 "$only_liar" \
 		doctor -c cluster.conf -k keys/client-100.key
 	stop_all
 done
+
+rm -rf db.* keys
+new_cluster
+start_all
+sed "s/:$((port + 3))\$/:$((port + 4))/" cluster.conf >astray.conf
+shows "doctor tells a replica that only this machine cannot reach from a dead one" 4 \
+	"found == [('no-answer', 3)]" doctor -c astray.conf -k keys/client-100.key
+shows "so does cluster" 0 "states[3] == 'heard' and 'heard' in unchecked" \
+	cluster -c astray.conf -k keys/client-100.key
+stop_all
+
+# To this service every operation is a write.
+rm -rf db.* keys
+new_cluster
+for n in 0 1 2 3; do start $n --genesis --service "exec:$USER_TEST/Documentation/examples/counter.py"; done
+shows "for another service doctor asks for --operation" 0 "'--operation' in j['unchecked'][0]['what']" \
+	doctor -c cluster.conf -k keys/client-100.key
+stop_all
+pbftd --dump-records --db db.0 --service "exec:$USER_TEST/Documentation/examples/counter.py" >out ||
+	bail "the database cannot be read"
+check "it has not changed that service's state" [ ! -s out ]
 done_testing
