@@ -60,6 +60,8 @@ unset PBFT_CLUSTER PBFT_KEY
 : >written
 write &
 writer=$!
+check "the gateway names m3 by itself" \
+	within 120 grep -q 'replica 2 (m3) contradicted the other replicas' "$MACHINES/app1/run/pbft-etcd.log"
 follow operate/break-in.rst
 check "m3 has run throughout" m3_runs
 check "its client is refused" exits 1 '' on m3 pbft-kv -t 3 put greeting forged
