@@ -98,7 +98,7 @@ done
 
 rm -rf db.* keys
 new_cluster
-start_all
+start_all --service kv
 sed "s/:$((port + 3))\$/:$((port + 4))/" cluster.conf >astray.conf
 shows "doctor tells a replica that only this machine cannot reach from a dead one" 4 \
 	"found == [('no-answer', 3)]" doctor -c astray.conf -k keys/client-100.key
