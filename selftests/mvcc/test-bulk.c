@@ -5,7 +5,7 @@
  */
 #include "../unit/tap.h"
 #include "direct.h"
-#include "libpbft/client_priv.h"
+#include "libpbft/mvcc/priv.h"
 #include "store/format.h"
 
 #define OTHER		101
@@ -151,6 +151,92 @@ static void test_sizes(void)
 		}
 	}
 	ok(right, "values of each size arrive whole, however the window cuts them");
+	direct_close();
+}
+
+static bool same_lists(const struct pbft_mvcc_response *a, const struct pbft_mvcc_response *b)
+{
+	bool same = a->n_kvs == b->n_kvs && a->count == b->count && a->more == b->more;
+
+	for (size_t i = 0; same && i < a->n_kvs; i++)
+		same = !mvcc_cmp(a->kvs[i].key, b->kvs[i].key) &&
+		       !mvcc_cmp(a->kvs[i].value, b->kvs[i].value) &&
+		       a->kvs[i].mod_revision == b->kvs[i].mod_revision;
+	return same;
+}
+
+/* Change random keys: some are long, some large, and a few deletions take a thousand keys. */
+static void change_at_random(u32 count)
+{
+	static char key[PBFT_MVCC_LONG_KEY_MAX], end[8];
+
+	memset(key, 'x', sizeof(key));
+	while (count--) {
+		const u32 i = random_below(30000), len = sprintf(key, "k%05u", i);
+		const struct pbft_slice k = { key, random_below(20) ? len : len + random_below(4000) };
+		const struct pbft_slice v = { bytes + i, random_below(random_below(10) ? 200 : 9000) };
+
+		if (random_below(3000))
+			CALL(PBFT_MVCC_PUT, .key = k, .value = v);
+		else
+			CALL(PBFT_MVCC_DELETE, .key = k, .end = { end, sprintf(end, "k%05u", i + 1000) });
+	}
+}
+
+static void test_splits(void)
+{
+	static const u32 flags[] = { 0, PBFT_MVCC_KEYS_ONLY, PBFT_MVCC_NO_COUNT };
+	struct pbft_mvcc_response *split;
+	bool same = true;
+
+	open_version(5);
+	fill('k', 30000, 100);
+	direct.client->bulk.bytes = 2 << 20;
+	begin_counting();
+	ok(list_in_pages(30000, 100, 0) && round_trips() < 20, "80 pages of small values are read many at once");
+	for (u32 i = 0; i < 30; i++) {
+		const struct pbft_mvcc_request rq = {
+			PBFT_MVCC_RANGE, flags[i % 3], ALL, .revision = direct_revision(),
+			.limit = i % 2 ? random_below(30000) : 0,
+		};
+
+		change_at_random(300);
+		direct.m->unsplit_until = 0;
+		same &= !pbft_mvcc_call(direct.m, &rq, 0, &split);
+		direct.m->unsplit_until = U64_MAX;
+		same = same && !direct_call(&rq) && same_lists(split, direct_response);
+		pbft_mvcc_response_free(split);
+	}
+	ok(same, "they give the same list as one page after the other");
+	direct_close();
+}
+
+/* Return the round trips of @count transactions that each write @size bytes. */
+static u64 write_at_once(u32 count, u32 size)
+{
+	begin_counting();
+	for (u32 i = 0; i < count; i++) {
+		const struct pbft_mvcc_request put = { PBFT_MVCC_PUT, .key = key_of('k', i), .value = { bytes, size } };
+
+		submit((struct pbft_mvcc_request){ PBFT_MVCC_TXN, .success = &put, .n_success = 1 });
+	}
+	await_answers(count);
+	return failed ? U64_MAX : round_trips();
+}
+
+static void test_large_writes(void)
+{
+	struct pbft_cluster as_by_init;
+
+	open_version(5);
+	as_by_init = *direct.client->cluster;
+	as_by_init.cfg.inline_max = 16384;
+	direct.client->cluster = &as_by_init;
+	write_at_once(288, 4096);
+	ok(direct.ordered == 96 && !failed, "three transactions of 4 KB share an operation");
+	ok(write_at_once(288, 4096) <= 2, "48 such operations are in flight");
+	ok(write_at_once(96, 12000) <= 2, "so are 48 transactions that are too large to share one");
+	ok(write_at_once(96, 50000) >= 5, "but no more than a megabyte, so that renewals do not wait long");
 	direct_close();
 }
 
@@ -380,6 +466,8 @@ int main(void)
 		bytes[i] = random_below(256);
 	test_lists();
 	test_sizes();
+	test_splits();
+	test_large_writes();
 	test_counts();
 	test_short_pages(5, 60, 100000);
 	test_short_pages(5, 40000, 1);

@@ -13,6 +13,7 @@
 /* The offsets of the store's size(8) and of its fullness(1) in the results of STATUS and WATCH. */
 #define STATUS_SIZE	18
 #define STATUS_FULL	34
+#define PAGE_FLAGS	14	/* their offset in the operation, after magic, opcode and position */
 
 /* ---- the class of a read ---------------------------------------------------------- */
 
@@ -42,6 +43,7 @@ static enum audit_class class_of(const u8 *op, u32 len)
 	opcode = op[1] & ~MVCC_SPARSE;
 	switch (opcode) {
 	case MVCC_OP_PAGE:
+		return len > PAGE_FLAGS && op[PAGE_FLAGS] & MVCC_SPLIT ? AUDIT_SPLIT : AUDIT_HISTORY;
 	case MVCC_OP_VALUE:
 	case MVCC_OP_VALUES:
 		return AUDIT_HISTORY;
@@ -54,7 +56,7 @@ static enum audit_class class_of(const u8 *op, u32 len)
 	}
 }
 
-/* No operation of a packed READ waits, and the place of a size in its result is not known. */
+/* No operation of a packed READ waits, and the place of a size or a refusal in its result is not known. */
 static enum audit_class class_of_packed(const struct pbft_packed *p)
 {
 	const struct pbft_packed_op *o = pbft_packed_first(p);
@@ -62,7 +64,7 @@ static enum audit_class class_of_packed(const struct pbft_packed *p)
 
 	for (u32 i = 0; i < p->count; i++, o = pbft_packed_next(o))
 		class = max(class, class_of(o->op, pbft_packed_op_len(o)));
-	return class >= AUDIT_STATUS ? AUDIT_NEVER : min_t(int, class, AUDIT_HISTORY);
+	return class >= AUDIT_SPLIT ? AUDIT_NEVER : min_t(int, class, AUDIT_HISTORY);
 }
 
 /*
@@ -183,6 +185,14 @@ static bool order_binds(const struct agreed *a, const struct vote *v)
 	return !v->tentative || (a->since <= a->seq && v->seq == a->seq && v->view == a->view);
 }
 
+static bool is_malformed(const struct pbft_digest *digest)
+{
+	struct pbft_digest malformed;
+
+	pbft_result_digest(&malformed, PBFT_ST_OK, (u8 []){ MVCC_MAGIC, PBFT_MVCC_MALFORMED }, 2);
+	return pbft_digest_eq(digest, &malformed);
+}
+
 static bool state_binds(const struct agreed *a, const struct vote *v, const u8 *bytes)
 {
 	const u64 since = a->class == AUDIT_READ ? v->since : v->seq;
@@ -216,6 +226,8 @@ enum verdict pbft_agreed_compare(const struct agreed *a, const struct vote *v, c
 		return order_binds(a, v) ? VERDICT_WRONG : VERDICT_INCOMPARABLE;
 	/* A poll that times out has the result of its arrival, but names the latest batch. */
 	if (pbft_agreed_is_quiet(a) && v->len <= QUIET_MAX)
+		return VERDICT_NONE;
+	if (a->class == AUDIT_SPLIT && (is_malformed(&a->digest) || is_malformed(&v->digest)))
 		return VERDICT_NONE;
 	if (!state_binds(a, v, bytes))
 		return VERDICT_INCOMPARABLE;

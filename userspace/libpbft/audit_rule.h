@@ -15,8 +15,9 @@ enum audit_class {
 	AUDIT_READ,	/* the state, and it holds for the range of batches that the reply names */
 	AUDIT_HISTORY,	/* the state after the reply's last batch, whatever range the reply names */
 	AUDIT_POLL,	/* the same, but a result without events may be older than that batch */
-	AUDIT_STATUS,	/* the same, but the store's size may be that of the next batch */
-	AUDIT_NEVER,	/* it may hold such a size anywhere */
+	AUDIT_SPLIT,	/* like AUDIT_HISTORY, but earlier releases call the operation MALFORMED */
+	AUDIT_STATUS,	/* like AUDIT_HISTORY, but the store's size may be that of the next batch */
+	AUDIT_NEVER,	/* it may hold such a size or refusal anywhere */
 };
 
 /* The result on which the replicas have agreed, with what is needed to compare others with it. */

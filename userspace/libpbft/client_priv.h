@@ -78,6 +78,7 @@ struct peer {
 	u64 absent_until;
 	u64 quickest;		/* the time that it takes to answer a bulk read that does not queue */
 	u64 lateness;		/* moving average of how long after the quorum its results arrive */
+	u64 last_whole;		/* the latest bulk read whose result it has sent without a loss */
 	bool heard;
 	/* The client's newest session, according to this replica's last refusal of a HELLO. */
 	u64 known_session;

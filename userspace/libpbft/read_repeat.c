@@ -64,6 +64,12 @@ bool pbft_read_ask_others(struct pbft_client *c, struct slot *s, u64 now)
 	return true;
 }
 
+/* The reads' own round trip grows with the losses that caused them to be repeated, so bound it. */
+static u64 repetition_gap(const struct pbft_client *c)
+{
+	return min(read_round_trip(c), 2 * c->round_trip) * PBFT_OP_MAX / c->bulk.bytes;
+}
+
 static bool may_repeat(struct pbft_client *c, struct slot *s, u64 now)
 {
 	if (s->read.repeats == REPEATS_MAX)
@@ -71,7 +77,7 @@ static bool may_repeat(struct pbft_client *c, struct slot *s, u64 now)
 	s->read.repeats++;
 	c->stats.retransmits++;
 	if (is_bulk(c, s))
-		c->bulk.repeat_at = now + read_round_trip(c) * PBFT_OP_MAX / c->bulk.bytes;
+		c->bulk.repeat_at = now + repetition_gap(c);
 	return true;
 }
 

@@ -64,7 +64,7 @@ static u64 queued(struct pbft_client *c, const struct slot *s)
 
 /*
  * In one round trip, the window halves if the replies queue. If they do not, and at least half of it is
- * in use, it doubles, or above the threshold grows by an eighth.
+ * in use, it doubles, or above the threshold grows by a sixteenth.
  */
 static void adjust_window(struct pbft_client *c, const struct slot *s, u32 len)
 {
@@ -73,7 +73,7 @@ static void adjust_window(struct pbft_client *c, const struct slot *s, u32 len)
 	if (pbft_has_honest(&c->voters, queued(c, s)))
 		w->bytes = max_t(s32, w->bytes - len / 2, WINDOW_MIN);
 	else if (2 * (s->read.beside + 1) * len >= w->bytes)
-		w->bytes = min(w->bytes + (w->bytes < w->threshold ? len : len / 8), window_max(c));
+		w->bytes = min(w->bytes + (w->bytes < w->threshold ? len : len / 16), window_max(c));
 }
 
 /* What was sent before the last halving has met the larger window, and says nothing new. */
@@ -83,7 +83,9 @@ void pbft_read_lost(struct pbft_client *c, const struct slot *s, u64 senders, u6
 
 	if (!is_bulk(c, s) || s->last_sent <= w->halved_at)
 		return;
-	w->lossy |= senders;
+	/* A queue that overflows drops the latest bursts, so a loss before a whole one was random. */
+	for_each_replica(id, senders)
+		w->lossy |= (u64)(s->t > c->peers[id].last_whole) << id;
 	if (!pbft_has_honest(&c->voters, w->lossy))
 		return;
 	w->bytes = max_t(u32, w->bytes / 2, WINDOW_MIN);
@@ -136,5 +138,6 @@ void pbft_read_delivered(struct pbft_client *c, const struct slot *s, const stru
 	if (!is_bulk(c, s) || s->read.repeats)
 		return;
 	c->bulk.lossy &= ~BIT_ULL(s->replier);
+	c->peers[s->replier].last_whole = max(c->peers[s->replier].last_whole, s->t);
 	adjust_window(c, s, body->bytes.len);
 }

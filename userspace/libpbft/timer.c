@@ -295,11 +295,15 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 
 /* ---- HELLO ---------------------------------------------------------- */
 
+/*
+ * The answers may be for any copy of the HELLO, so time them from the first. An estimate that is too
+ * long is soon corrected by the operations. One that is too short would have every read repeated.
+ */
 void pbft_client_hello_acked(struct pbft_client *c, u32 replica, u64 now)
 {
 	if (!pbft_is_quorum(&c->voters, c->accepted) &&
-	    pbft_is_quorum(&c->voters, c->accepted | BIT_ULL(replica)) && now > c->hello_sent)
-		c->round_trip = min(now - c->hello_sent, c->cluster->cfg.t_base / 4);
+	    pbft_is_quorum(&c->voters, c->accepted | BIT_ULL(replica)) && now > c->hello_first_sent)
+		c->round_trip = min(now - c->hello_first_sent, c->cluster->cfg.t_base / 4);
 	c->hello_wait &= ~(1ull << replica);
 	c->accepted |= BIT_ULL(replica);
 	pbft_client_outbid(c);

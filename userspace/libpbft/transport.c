@@ -110,7 +110,7 @@ int pbft_transport_new_socket(struct pbft_transport *t)
 static int open_buffers(struct pbft_transport *t, bool offload)
 {
 	u32 room = t->shared ? SHARED_TX : SINGLE_TX;
-	int ret = pbft_udp_tx_init(&t->tx, t->fd, room, WAIT_MS, offload);
+	int ret = pbft_udp_tx_init(&t->tx, t->fd, room, WAIT_MS, offload && t->shared);
 
 	if (!ret)
 		ret = pbft_udp_rx_init(&t->rx, t->fd,
@@ -195,7 +195,7 @@ int pbft_transport_create(struct pbft_transport **transport,
 	if (!ret)
 		ret = open_socket(t);
 	if (!ret)
-		ret = open_buffers(t, t->shared && !(flags & PBFT_TRANSPORT_PLAIN));
+		ret = open_buffers(t, !(flags & PBFT_TRANSPORT_PLAIN));
 	if (ret) {
 		free_transport(t);
 		return ret;

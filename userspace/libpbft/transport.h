@@ -15,7 +15,7 @@
 #include "libpbft/client.h"
 
 #define TX_FRAGS	16	/* max. distinct fragments in one batch of outgoing datagrams */
-/* A flag of pbft_transport_create(): the transport serves only one client, and does not use GRO. */
+/* A flag of pbft_transport_create(): the transport serves only one client. */
 #define PBFT_TRANSPORT_SINGLE	(1u << 31)
 
 struct address {

@@ -26,7 +26,8 @@ static void apply(u32 client, u64 t, const void *op, u32 len)
 
 /*
  * Create the initial state: a few keys with a history, a value that is stored in two pieces, and a
- * lease that is about to expire, so that fuzzed advances of the lease clock can end it.
+ * lease that is about to expire, so that fuzzed advances of the lease clock can end it. The keys from "z"
+ * on fill three pages, so that a page can be split.
  */
 static void fill(void)
 {
@@ -37,6 +38,9 @@ static void fill(void)
 	for (u32 i = 0; i < 80; i++)
 		apply(DB_CLIENT, ++t, op, i % 7 == 6 ? pbft_kv_delete(op, sizeof(op), &"abcde"[i % 5], 1) :
 		      pbft_kv_put(op, sizeof(op), &"abcde"[i % 5], 1, value, i == 78 ? sizeof(value) : i));
+	for (u32 i = 0; i < 400; i++)
+		apply(DB_CLIENT, ++t, op, pbft_kv_put(op, sizeof(op), (u8[250]) { 'z', i >> 8, i }, 250, value,
+						      MVCC_INLINE));
 	apply(DB_CLIENT, ++t, grant, sizeof(grant));
 	apply(DB_CLIENT, ++t, (u8[10]) { MVCC_MAGIC, PBFT_MVCC_COMPACT, 9 }, 10);
 	for (u64 i = 1; i <= 2000 / PBFT_TICK_LEAD; i++)
@@ -62,6 +66,28 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	return 0;
 }
 
+/* Encode a PAGE with MVCC_SPLIT, from some key with "z" to the end. Return its length. */
+static u32 split_page(struct fuzz_in *in, u8 *op)
+{
+	struct pbft_kv_writer w = { op, 64, 1 };
+
+	mvcc_put(&w, MVCC_OP_PAGE, 1);
+	mvcc_put_pos(&w, (struct mvcc_pos){ 2 * fuzz_u8(in), 0 });
+	mvcc_put(&w, fuzz_u8(in) | MVCC_SPLIT, 1);
+	mvcc_put(&w, 2 * fuzz_u8(in), 4);
+	mvcc_put_string(&w, (struct pbft_slice){ (u8[]) { 'z', 0, fuzz_u8(in) }, 3 });
+	mvcc_put_string(&w, (struct pbft_slice){ "", 1 });
+	return w.len;
+}
+
+/* A poll waits, and only a read can be split. */
+static bool differs_when_ordered(const u8 *op, u32 len)
+{
+	const u8 opcode = len > 1 ? op[1] & ~MVCC_SPARSE : 0;
+
+	return opcode == MVCC_OP_EVENTS || (opcode == MVCC_OP_PAGE && len > 14 && op[14] & MVCC_SPLIT);
+}
+
 /*
  * Build a request from the input. Its operation is in a heap buffer of the exact size, so that the
  * sanitizer detects any overrun.
@@ -78,6 +104,10 @@ static struct pbft_store_req take_request(struct fuzz_in *in, u64 *ticks, u64 *o
 			pbft_limit_id(st->opts.epoch, 0), 2, ++*ticks,
 			memcpy(malloc(sizeof(tick)), &tick, sizeof(tick)), sizeof(tick),
 		};
+	if (kind == 254) {
+		len = split_page(in, op);
+		return (struct pbft_store_req){ DB_CLIENT + 1, 1, ++*ops, memcpy(malloc(len), op, len), len };
+	}
 	op[1] = kind % 64;
 	len = kind >= 224 ? fuzz_bytes(in, op, fuzz_u8(in)) : 2 + fuzz_bytes(in, op + 2, fuzz_u8(in));
 	return (struct pbft_store_req){ DB_CLIENT + 1, 1, ++*ops, memcpy(malloc(len), op, len), len };
@@ -105,15 +135,15 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	struct pbft_result read;
 	struct pbft_digest after;
 	u64 ticks = 0, ops = 0;
-	bool answered, is_poll;
+	bool answered, may_differ;
 
 	for (u32 i = 0; i < count; i++)
 		reqs[i] = take_request(&in, &ticks, &ops);
 	answered = try_read(&reqs[0], &read);
-	is_poll = reqs[0].op_len > 1 && (((const u8 *)reqs[0].op)[1] & ~MVCC_SPARSE) == MVCC_OP_EVENTS;
+	may_differ = differs_when_ordered(reqs[0].op, reqs[0].op_len);
 	fuzz_check(!pbft_apply_tentative(st, &head, reqs, count, &res), "%s", st->err);
-	fuzz_check(!answered || is_poll || (read.len == res.r[0].len &&
-					    !memcmp(read.data, res.bytes.data, read.len)),
+	fuzz_check(!answered || may_differ || (read.len == res.r[0].len &&
+					       !memcmp(read.data, res.bytes.data, read.len)),
 		   "a read differs from the ordered operation");
 	for (u32 i = 0; i < count; i++) {
 		fuzz_check(res.r[i].len <= PBFT_OP_MAX, "a result has %u bytes", res.r[i].len);

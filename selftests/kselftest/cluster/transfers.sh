@@ -66,6 +66,10 @@ wait_until agree head 0 1 2 3
 behind "2 percent lost" delay 2ms loss 2%
 behind "a queue of 24 datagrams" delay 2ms limit 24
 
+awk 'BEGIN { for (i = 10000; i < 12000; i++) printf "small-%d\t%0100d\n", i, i }' >"$T/records"
+check "small records are stored" kv load "$T/records"
+check "a list of them, whose pages are read at once, has every value" prints_records range small- --prefix
+
 check "netem is configured for the leases" shape delay 10ms loss 2%
 reads=$(counter 1 reads)
 check "$CROWD leases and watches each get their own results" \

@@ -2,9 +2,10 @@
 /*
  * Tests large transfers by bulk reads, in virtual time. The client is real. The replicas' replies cross
  * a model of one link, which has a delay, a rate, a queue and random loss. Each reply names a later
- * batch, as under a load of writes. SEED=N chooses other losses.
+ * batch, as under a load of writes. SEED=N repeats the losses of a run.
  */
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "../fake-clock.h"
 #include "../fake-cluster.h"
@@ -42,7 +43,7 @@ struct datagram {
 
 struct outcome {
 	u64 took, sent, longest_small;
-	u32 ordered, wrong, repeats;
+	u32 ordered, wrong, repeats, least_window;
 };
 
 static struct fake fk;
@@ -191,6 +192,7 @@ static void step(void)
 	fake_serve(&fk);
 	fake_now += STEP;
 	run_link();
+	out.least_window = min(out.least_window, client->bulk.bytes);
 }
 
 /* Read @bytes as the client of mvcc does, beside small reads if @small, and wait for all. */
@@ -224,7 +226,7 @@ static struct outcome transfer(struct link link, u32 pages, u32 bytes)
 	fk.cluster.cfg.t_max = 60 * NSEC_PER_SEC;
 	fk.serve_read = serve_read;
 	path = link;
-	out = (struct outcome){ 0 };
+	out = (struct outcome){ .least_window = U32_MAX };
 	outstanding = 0;
 	small_sent_at = 0;
 	batch = 0;
@@ -232,9 +234,13 @@ static struct outcome transfer(struct link link, u32 pages, u32 bytes)
 		abort();
 	/* This stands for the system's limit on socket buffers, which the model's link never fills. */
 	client->bulk.most = PBFT_BULK_READS * PBFT_OP_MAX;
-	while (client->held)
+	/* With a read waiting, the client repeats its HELLO until the first copy has had its round trip. */
+	outstanding = 8;
+	pbft_client_read(client, &(u32){ 8 }, 4, 0, piece_done, (void *)8);
+	for (began = fake_now; fake_now < began + link.round_trip; fake_now += STEP)
+		pbft_client_poll(client, 0);
+	while (outstanding)
 		step();
-	client->round_trip = link.round_trip;
 	began = fake_now;
 	for (u32 i = 0; i < pages; i++)
 		read_page(bytes, i);
@@ -285,6 +291,21 @@ static void test_links(void)
 	   "on a slow link with a long queue, it uses the link and leaves room for small reads");
 }
 
+static void test_distances(void)
+{
+	static const u32 round_trips[] = { 1, 5, 19, 20, 21, 41, 100, 150, 200, 250 };
+
+	for (u32 i = 0; i < ARRAY_SIZE(round_trips); i++) {
+		const struct link link = { .round_trip = round_trips[i] * MS, .mbit = 1000, .queue = 4 * MB };
+		const struct outcome o = transfer(link, 1, 8 * MB);
+
+		/* The window needs four round trips to open, and three of its largest size are 8 MB. */
+		ok(is_clean(o) && !o.repeats && o.least_window >= 3 * PBFT_OP_MAX &&
+		   o.took < 7 * link.round_trip + 2 * 64 * MS,
+		   "at %u ms without loss, nothing is repeated and the window stays open", round_trips[i]);
+	}
+}
+
 /* Each page waits for its last read, which gives a faulty replier the most influence. */
 static void test_faulty(void)
 {
@@ -304,7 +325,7 @@ static void test_faulty(void)
 
 int main(void)
 {
-	seed = atoi(getenv("SEED") ?: "0") ?: 1;
+	seed = atoi(getenv("SEED") ?: "0") ?: getpid();
 	diag("SEED=%u", seed);
 	for (u32 i = 0; i < sizeof(result); i++)
 		result[i] = rand_r(&seed);
@@ -312,6 +333,7 @@ int main(void)
 	INIT_LIST_HEAD(&to_client);
 	fake_now = NSEC_PER_SEC;
 	test_links();
+	test_distances();
 	test_faulty();
 	return done_testing();
 }

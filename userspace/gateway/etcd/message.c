@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "lib/util/huge_pages.h"
 #include "message.h"
 
 static bool get_varint(const u8 **p, const u8 *end, u64 *v)
@@ -84,8 +85,10 @@ int message_unpack(ProtobufCMessage **m, const ProtobufCMessageDescriptor *type,
 
 void message_pack(struct buf *out, const ProtobufCMessage *m)
 {
-	u8 *p = buf_extend(out, protobuf_c_message_get_packed_size(m));
+	const size_t len = protobuf_c_message_get_packed_size(m);
+	u8 *p = buf_extend(out, len);
 
+	pbft_prefer_huge_pages(p, len);
 	if (p)
 		protobuf_c_message_pack(m, p);
 }

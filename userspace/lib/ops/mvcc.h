@@ -70,6 +70,13 @@ static inline bool mvcc_is_brief(u8 opcode)
 
 /* The flags of a range request that are sent to the service. Sorting is left to the client. */
 #define MVCC_RANGE_FLAGS	(PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY | PBFT_MVCC_NO_COUNT)
+/*
+ * A flag of MVCC_OP_PAGE that implies MVCC_SPARSE. A full page is followed by up to MVCC_SPLITS_MAX
+ * strings, which split the next keys into pages that can be read at once. An empty one stands for the
+ * range's end. In an ordered operation it is MALFORMED, as in earlier releases, so it needs no version.
+ */
+#define MVCC_SPLIT	(1u << 7)
+#define MVCC_SPLITS_MAX	48
 /* A flag of MVCC_OP_EVENTS: answer at once even if there is no event. */
 #define MVCC_NO_WAIT	(1u << 7)
 /*

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* An arena allocator. It holds one response or one set of watch events, and is freed as a whole. */
+#include "lib/util/huge_pages.h"
 #include "priv.h"
 
 #define BLOCK_MIN	512
@@ -32,6 +33,7 @@ static struct mvcc_block *add_block(struct mvcc_arena *a, size_t least)
 		a->err = -ENOMEM;
 		return NULL;
 	}
+	pbft_prefer_huge_pages(b, sizeof(*b) + size);
 	*b = (struct mvcc_block){ .next = *link, .size = size };
 	*link = b;
 	a->total += size;

@@ -54,6 +54,7 @@ static void end_request(struct mvcc_call *c)
 	mvcc_task_end(&c->task);
 	mvcc_arena_free(&c->request_arena);
 	mvcc_arena_free(&c->candidates);
+	mvcc_ahead_free(&c->ahead);
 	free(c->encoded.w.out);
 	free(c->truncated.w.out);
 }
@@ -203,6 +204,7 @@ void mvcc_call_restart(struct mvcc_call *c)
 	mvcc_task_cancel(&c->task);
 	mvcc_arena_free(&c->arena);
 	mvcc_arena_free(&c->candidates);
+	mvcc_ahead_free(&c->ahead);
 	c->response = (struct pbft_mvcc_response){ .type = c->rq.type };
 	c->fetch = (struct mvcc_fetch){ 0 };
 	c->omitted = 0;
@@ -226,7 +228,8 @@ void mvcc_call_retry(struct mvcc_call *c)
 
 bool mvcc_call_may_grow(struct mvcc_call *c, bool complete, void (*resume)(struct mvcc_call *c))
 {
-	const size_t bytes = c->arena.total + c->candidates.total + c->fetch.bytes;
+	const size_t bytes = c->arena.total + c->candidates.total + c->fetch.bytes +
+			     c->ahead.count * PBFT_OP_MAX;
 	const int err = c->fetch.bytes > c->arena.limit ? -EFBIG :
 			c->admit ? c->admit(c->arg, bytes, complete) : 0;
 
@@ -299,7 +302,7 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 		.response.type = rq->type, .arena.limit = m->memory_limit,
 		.request_arena.limit = SIZE_MAX, .rq = *rq, .expires = expires_at(now_ns(), timeout),
 		.done = done, .arg = arg, .slot = -1, .candidates.limit = m->memory_limit,
-		.key_max = PBFT_MVCC_LONG_KEY_MAX,
+		.key_max = PBFT_MVCC_LONG_KEY_MAX, .ahead.arena.limit = SIZE_MAX,
 	};
 	if (rq->flags & PBFT_MVCC_PAGED) {
 		c->arena.limit = min_t(size_t, m->memory_limit, PAGED_LIMIT);

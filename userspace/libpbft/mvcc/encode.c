@@ -159,7 +159,7 @@ int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, u
 	*out = (struct mvcc_encoding){
 		e.w, e.writes, e.long_keys,
 		e.long_list || e.entries > PBFT_MVCC_ENTRIES_MAX ? MVCC_ALONE : 0,
-		e.ranges && !e.writes ? MVCC_SPARSE : 0,
+		e.ranges && !e.writes ? MVCC_SPARSE : 0, e.entries,
 	};
 	return 0;
 }

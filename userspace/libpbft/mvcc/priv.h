@@ -30,6 +30,7 @@ enum mvcc_mode {
 	MVCC_MODES,
 };
 
+#define MVCC_OLD_RETRY	(10 * NSEC_PER_SEC)	/* after which what the cluster lacks is tried again */
 #define MVCC_POLLS	4	/* maximum number of long polls in flight */
 /* Large values are fetched in portions of about this size, where not all are needed at once. */
 #define MVCC_PORTION	(2u << 20)
@@ -58,8 +59,10 @@ struct pbft_mvcc {
 	struct list_head queue[MVCC_MODES];
 	struct list_head sent;
 	u32 in_flight[MVCC_MODES];
-	u32 bulk_bytes;		/* of the results that the reads of MVCC_BULK in flight expect */
+	/* Of the operations in flight; for MVCC_BULK, of the results that they expect. */
+	u32 bytes[MVCC_MODES];
 	u64 old_until;		/* until then, assume that the cluster lacks version 5 */
+	u64 unsplit_until;	/* and until then, that the replicas lack MVCC_SPLIT */
 	bool blocked;		/* @client cannot take another operation for now */
 	struct list_head tasks;
 	struct list_head dormant;	/* tasks that only need to be ended at the close */
@@ -186,6 +189,7 @@ struct mvcc_encoding {
 	u8 long_keys;			/* MVCC_LONG or 0 */
 	u8 alone;			/* MVCC_ALONE or 0 */
 	u8 sparse;			/* MVCC_SPARSE if it only reads, and has a range of keys; or 0 */
+	u32 entries;			/* its comparisons and requests */
 };
 
 /* Check a RANGE, PUT, DELETE or TXN request, and encode it for keys of up to @key_max bytes. */
@@ -226,6 +230,16 @@ void mvcc_sort_and_limit(const struct mvcc_pages *p);
 /* Drop the keys that cannot be within the limit, and copy the others to the arena @to. */
 void mvcc_select(struct mvcc_pages *p, struct mvcc_arena *to);
 
+/* The pages that follow a page with MVCC_SPLIT. They are read at once, and then decoded in order. */
+struct mvcc_ahead {
+	struct mvcc_arena arena;
+	struct mvcc_split {
+		struct pbft_slice end;	/* empty: that of the range */
+		struct pbft_slice result;
+	} *page;
+	u32 count, arrived;
+};
+
 struct mvcc_call {
 	/* Must be first, because pbft_mvcc_response_free() casts it to struct mvcc_call. */
 	struct pbft_mvcc_response response;
@@ -259,7 +273,14 @@ struct mvcc_call {
 	size_t n_pages, pages_done;
 	struct pbft_slice list_from;	/* where a list of leases or of their keys continues */
 	struct mvcc_fetch fetch;
+	struct mvcc_ahead ahead;
 };
+
+static inline void mvcc_ahead_free(struct mvcc_ahead *a)
+{
+	mvcc_arena_free(&a->arena);
+	*a = (struct mvcc_ahead){ .arena.limit = SIZE_MAX };
+}
 
 static inline struct mvcc_call *to_call(struct mvcc_task *t)
 {

@@ -15,18 +15,16 @@
 
 #define HEAD		2	/* bytes of MVCC_MAGIC and the opcode */
 #define PACKED_MAX	(16 * 1024)
-/*
- * The least number of bytes that one comparison or request of a transaction takes when encoded.
- * pack() uses it to keep an operation within PBFT_MVCC_ENTRIES_MAX such entries, without decoding
- * them.
- */
-#define ENTRY_MIN	5
 #define SMALL_READS	8
-#define OLD_RETRY	(10 * NSEC_PER_SEC)	/* after which cluster version 5 is tried again */
+/*
+ * Beyond this many ordered operations in flight, requests wait for others to share an operation with.
+ * Full operations do not wait, up to as many bytes as these can have.
+ */
+#define ORDERED_FEW	16
 
 /* The client's window of bytes limits MVCC_BULK too. */
 static const u32 in_flight_max[MVCC_MODES] = {
-	[MVCC_RENEWAL] = 24, [MVCC_ORDERED] = 16, [MVCC_READ] = SMALL_READS,
+	[MVCC_RENEWAL] = 24, [MVCC_ORDERED] = 48, [MVCC_READ] = SMALL_READS,
 	[MVCC_BULK] = PBFT_BULK_READS, [MVCC_POLL] = MVCC_POLLS,
 };
 
@@ -50,7 +48,7 @@ struct flight {
 	struct pbft_mvcc *m;		/* NULL: the struct pbft_mvcc has been closed */
 	enum mvcc_mode way;
 	u8 opcode;			/* as it was sent; 0 for a packed READ */
-	u32 bulk_bytes;			/* its share of m->bulk_bytes */
+	u32 bytes;			/* its share of m->bytes[@way] */
 	struct list_head ops;
 };
 
@@ -143,7 +141,7 @@ static void land(struct flight *f)
 	if (!f->m)
 		return;
 	f->m->in_flight[f->way]--;
-	f->m->bulk_bytes -= f->bulk_bytes;
+	f->m->bytes[f->way] -= f->bytes;
 	f->m->blocked = false;
 	list_del(&f->node);
 }
@@ -196,7 +194,7 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	if (!err) {
 		err = code_of(&r, status);
 		if (err == PBFT_MVCC_MALFORMED && needs_bulk(f->opcode) && f->m) {
-			f->m->old_until = now_ns() + OLD_RETRY;
+			f->m->old_until = now_ns() + MVCC_OLD_RETRY;
 			while (!list_empty(&f->ops))
 				send_again(f, f->way);
 		}
@@ -271,12 +269,10 @@ static size_t pack_limit(const struct pbft_client *c, enum mvcc_mode way)
 	return max_t(size_t, min_t(size_t, c->cluster->cfg.inline_max, PACKED_MAX), 1024);
 }
 
-/* Return an upper bound on the number of comparisons and requests in @op. */
+/* Return the number of comparisons and requests in @op, which is the request of a call. */
 static u32 entries_of(const struct op *op)
 {
-	if (op->alone)
-		return PBFT_MVCC_LONG_ENTRIES_MAX;
-	return op->fields[0] == PBFT_MVCC_TXN ? op->len / ENTRY_MIN : 1;
+	return op->alone ? PBFT_MVCC_LONG_ENTRIES_MAX : to_call(op->task)->encoded.entries;
 }
 
 /*
@@ -367,12 +363,29 @@ static u32 next_bulk_bytes(const struct pbft_mvcc *m)
 	       mvcc_get(&(struct mvcc_reader){ op->fields + 4, 4, false }, 4);
 }
 
+/* Would no further request of their size fit into the operation that the oldest ordered ones make? */
+static bool is_full(const struct pbft_mvcc *m)
+{
+	const size_t limit = pack_limit(m->client, MVCC_ORDERED);
+	size_t len = HEAD, count = 0;
+	const struct op *op;
+
+	list_for_each_entry(op, &m->queue[MVCC_ORDERED], node) {
+		len += op->len;
+		if (len + op->len > limit || ++count == MVCC_PACK_MAX)
+			return true;
+	}
+	return false;
+}
+
 static bool can_send(const struct pbft_mvcc *m, enum mvcc_mode way)
 {
 	if (list_empty(&m->queue[way]) || m->in_flight[way] == in_flight_max[way] || m->blocked)
 		return false;
-	return way != MVCC_BULK || !m->bulk_bytes ||
-	       m->bulk_bytes + next_bulk_bytes(m) <= m->client->bulk.bytes;
+	if (way == MVCC_ORDERED && m->in_flight[way] >= ORDERED_FEW)
+		return m->bytes[way] <= (ORDERED_FEW - 1) * PBFT_OP_MAX && is_full(m);
+	return way != MVCC_BULK || !m->bytes[way] ||
+	       m->bytes[way] + next_bulk_bytes(m) <= m->client->bulk.bytes;
 }
 
 /*
@@ -399,6 +412,7 @@ static int submit_flight(struct pbft_mvcc *m, enum mvcc_mode way, struct flight 
 		*count = pack(m, way, &w);
 	}
 	f->opcode = buf[1];
+	f->bytes = way == MVCC_BULK ? next_bulk_bytes(m) : w.len;
 	if (needs_bulk(f->opcode) && !mvcc_has_bulk(m))
 		return PBFT_MVCC_MALFORMED;
 	return submit(m->client, buf, w.len, 0, answered, f);
@@ -423,8 +437,7 @@ static void send_next(struct pbft_mvcc *m, enum mvcc_mode way)
 	INIT_LIST_HEAD(&f->ops);
 	list_add_tail(&f->node, &m->sent);
 	m->in_flight[way]++;
-	f->bulk_bytes = way == MVCC_BULK ? next_bulk_bytes(m) : 0;
-	m->bulk_bytes += f->bulk_bytes;
+	m->bytes[way] += f->bytes;
 	while (count--) {
 		op = list_first_entry(&m->queue[way], struct op, node);
 		op->sent = true;

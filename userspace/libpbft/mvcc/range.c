@@ -201,25 +201,44 @@ static bool omits_values(const struct mvcc_pages *p)
 	return selects(p) && p->rq->sort != PBFT_MVCC_VALUE && p->requested >= (u64)p->rq->limit;
 }
 
+static int send_page(struct mvcc_call *c, u32 flags, u32 limit, struct mvcc_range range,
+		     mvcc_reply_fn *fn, void *arg)
+{
+	struct mvcc_pages *p = &c->pages[c->pages_done];
+	u8 buf[MVCC_LONG_FIELDS_MAX], opcode;
+	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
+
+	mvcc_put_pos(&w, p->at);
+	mvcc_put(&w, mvcc_range_flags(p->rq) | flags, 1);
+	mvcc_put(&w, limit, 4);
+	opcode = MVCC_OP_PAGE | mvcc_encode_range(&w, range.key, range.end, c->key_max) |
+		 (range.end.len && !(flags & MVCC_SPLIT) ? MVCC_SPARSE : 0);
+	return mvcc_send(&c->task, range.end.len ? MVCC_BULK : MVCC_READ, opcode, &w, fn, arg);
+}
+
+static bool may_split(const struct mvcc_call *c, const struct mvcc_pages *p)
+{
+	const struct pbft_mvcc *m = c->task.m;
+
+	return p->rq->end.len && !selects(p) && m->client->cluster->cfg.read_only && mvcc_has_bulk(m) &&
+	       now_ns() >= m->unsplit_until;
+}
+
 static void request_page(struct mvcc_call *c)
 {
 	struct mvcc_pages *p = &c->pages[c->pages_done];
 	const u32 limit = is_range(p) ? mvcc_range_limit(p->rq) : 0;
 	const bool only_count = limit && (p->response->n_kvs >= limit || lacks_memory(c, p, c->omitted));
-	u8 buf[MVCC_LONG_FIELDS_MAX], opcode;
-	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
+	u32 flags;
 
 	if (!mvcc_call_may_grow(c, false, request_page))
 		return;
 	p->cut |= only_count && p->response->n_kvs < limit;
 	p->requested++;
-	mvcc_put_pos(&w, p->at);
-	mvcc_put(&w, mvcc_range_flags(p->rq) | (only_count ? PBFT_MVCC_COUNT_ONLY : 0) |
-		     (omits_values(p) ? PBFT_MVCC_KEYS_ONLY : 0), 1);
-	mvcc_put(&w, limit && !only_count ? limit - p->response->n_kvs : 0, 4);
-	opcode = MVCC_OP_PAGE | mvcc_encode_range(&w, p->next, p->rq->end, c->key_max) |
-		 (p->rq->end.len ? MVCC_SPARSE : 0);
-	if (mvcc_send(&c->task, p->rq->end.len ? MVCC_BULK : MVCC_READ, opcode, &w, page_arrived, NULL))
+	flags = (only_count ? PBFT_MVCC_COUNT_ONLY : may_split(c, p) ? MVCC_SPLIT : 0) |
+		(omits_values(p) ? PBFT_MVCC_KEYS_ONLY : 0);
+	if (send_page(c, flags, limit && !only_count ? limit - p->response->n_kvs : 0,
+		      (struct mvcc_range){ p->next, p->rq->end }, page_arrived, flags & MVCC_SPLIT ? p : NULL))
 		fail(c, -ENOMEM);
 }
 
@@ -296,16 +315,78 @@ static void continue_range(struct mvcc_call *c, const struct mvcc_reader *decode
 		fail(c, -EBADMSG);
 }
 
-static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+/* A page that ends before its split, or the memory limit, makes the later pages useless. */
+static void decode_ahead(struct mvcc_call *c)
+{
+	struct mvcc_pages *p = &c->pages[c->pages_done];
+	struct mvcc_reader r = { 0 };
+
+	for (const struct mvcc_split *s = c->ahead.page; s < c->ahead.page + c->ahead.count; s++) {
+		if (!mvcc_get_done(&r) || lacks_memory(c, p, c->omitted))
+			break;
+		r = (struct mvcc_reader){ s->result.data, s->result.len, false };
+		decode_page(c, p, &r);
+		if (p->next.data || !s->end.len)
+			break;
+		p->next = mvcc_copy(&c->arena, s->end);
+	}
+	mvcc_ahead_free(&c->ahead);
+	continue_range(c, &r);
+}
+
+static void split_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
 {
 	struct mvcc_call *c = to_call(t);
 
+	((struct mvcc_split *)arg)->result = mvcc_copy(&c->ahead.arena, mvcc_get_bytes(r, r->left));
+	if (err || c->ahead.arena.err)
+		fail(c, err ?: c->ahead.arena.err);
+	else if (++c->ahead.arrived == c->ahead.count)
+		decode_ahead(c);
+}
+
+static void read_ahead(struct mvcc_call *c)
+{
+	const struct mvcc_pages *p = &c->pages[c->pages_done];
+	struct mvcc_range range = { .end = p->next };
+	int err = 0;
+
+	if (!mvcc_call_may_grow(c, false, read_ahead))
+		return;
+	for (struct mvcc_split *s = c->ahead.page; !err && s < c->ahead.page + c->ahead.count; s++) {
+		range = (struct mvcc_range){ range.end, s->end.len ? s->end : p->rq->end };
+		err = send_page(c, 0, 0, range, split_arrived, s);
+	}
+	if (err)
+		fail(c, err);
+}
+
+/* @arg is set if the page was asked for its splits. */
+static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+{
+	struct mvcc_call *c = to_call(t);
+	struct mvcc_ahead *a = &c->ahead;
+
+	if (err == PBFT_MVCC_MALFORMED && arg) {
+		t->m->unsplit_until = now_ns() + MVCC_OLD_RETRY;
+		request_page(c);
+		return;
+	}
 	if (err) {
 		fail(c, err);
 		return;
 	}
 	decode_page(c, &c->pages[c->pages_done], r);
-	continue_range(c, r);
+	if (arg && r->left && !memory_error(c))
+		a->page = mvcc_alloc(&a->arena, MVCC_SPLITS_MAX * sizeof(*a->page));
+	while (a->page && r->left && !r->bad && a->count < MVCC_SPLITS_MAX)
+		a->page[a->count++].end = mvcc_copy(&a->arena, mvcc_get_string(r));
+	if (a->arena.err)
+		fail(c, a->arena.err);
+	else if (a->count && mvcc_get_done(r))
+		read_ahead(c);
+	else
+		continue_range(c, r);
 }
 
 void mvcc_call_decode(struct mvcc_call *c, struct mvcc_reader *r)

@@ -75,6 +75,8 @@ static size_t bytes_missing(const struct pbft_mvcc_kv *kv)
 static u64 first_incomplete(struct mvcc_poller *f, struct pbft_mvcc_watch *w)
 {
 	const bool with_prev = w->cursor.flags & PBFT_MVCC_PREV_KV;
+	/* Each portion waits for its last repetition, so on a fast link it takes two windows. */
+	const size_t portion = max(MVCC_PORTION, 2 * f->task.m->client->bulk.bytes);
 	u64 first = f->at.rev, revision = 0;
 	size_t bytes = 0;
 
@@ -83,7 +85,7 @@ static u64 first_incomplete(struct mvcc_poller *f, struct pbft_mvcc_watch *w)
 
 		if (!wants(w, &p->e))
 			continue;
-		if (bytes >= MVCC_PORTION && (u64)p->e.kv.mod_revision != revision)
+		if (bytes >= portion && (u64)p->e.kv.mod_revision != revision)
 			break;
 		revision = p->e.kv.mod_revision;
 		if (with_prev && p->prev_unknown) {

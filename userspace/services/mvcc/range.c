@@ -16,6 +16,10 @@
  * fetches the value separately. A smaller value that does not fit starts the next page.
  */
 #define SMALL_VALUE	(16 * 1024)
+/* So many bytes of versions fit in any page, beside the key at which the next one starts. */
+#define SPLIT_BYTES	(PBFT_OP_MAX - 2 - PAGE_HEAD - 4 - PBFT_MVCC_LONG_KEY_MAX)
+/* Splitting ends before the budget does, which later writes use up differently at each replica. */
+#define SPLIT_KEYS	(MVCC_PAGE_WORK * 3 / 4)
 
 void mvcc_put_version(struct pbft_kv_writer *w, struct pbft_slice key, const struct mvcc_version *v,
 		      bool with_value)
@@ -45,21 +49,56 @@ struct page {
 	bool full, reducible;	/* a key has not fit; a sparse page would omit a value */
 };
 
+/* Rewind @v to the page's position. Return 1 if @key exists there, 0 if not, or -errno. */
+static int find_version(struct mvcc *m, struct page *p, struct pbft_slice key, struct mvcc_version *v)
+{
+	const struct mvcc_deletion *d = mvcc_covering(m, key, v);
+
+	m->budget -= min(m->budget, p->walk->work);
+	if (d && mvcc_before(d->start, p->q->at))
+		return 0;
+	return mvcc_rewind(m, v, p->q->at) ?: !!v->version;
+}
+
+/* Append the splits of the keys from @key on, which has not fit. Return 0 or -errno. */
+static int write_splits(struct mvcc *m, struct page *p, struct pbft_slice key, struct mvcc_version *v)
+{
+	u32 keys = p->listed, splits = 0, bytes = 0;
+	int exists = 1, more;
+
+	while (exists >= 0 && m->budget && m->out->len + 8 + key.len <= m->out->cap) {
+		const bool inlined = !(p->q->flags & PBFT_MVCC_KEYS_ONLY) && v->vlen <= MVCC_INLINE;
+		const u32 size = exists * (MVCC_VERSION_SIZE + key.len + inlined * v->vlen);
+
+		if (exists && (bytes + size > SPLIT_BYTES || keys == p->q->limit)) {
+			mvcc_put_string(m->out, key);
+			if (keys == p->q->limit || keys >= SPLIT_KEYS || ++splits == MVCC_SPLITS_MAX)
+				break;
+			bytes = 0;
+		}
+		bytes += size;
+		keys += exists;
+		more = mvcc_walk_next(m, p->walk, &key, v);
+		if (!more)
+			mvcc_put(m->out, 0, 4);
+		if (more <= 0)
+			return more;
+		exists = find_version(m, p, key, v);
+	}
+	return min(exists, 0);
+}
+
 /* Add @key to the page of results. Return 1, 0 if it belongs to the next page, or -errno. */
 static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct mvcc_version *v)
 {
 	const size_t size = MVCC_VERSION_SIZE + key.len, space = p->end - m->out->len;
-	const struct mvcc_deletion *d = mvcc_covering(m, key, v);
 	bool with_value = !(p->q->flags & PBFT_MVCC_KEYS_ONLY);
 	int err;
 
 	if (!m->budget)
 		return 0;
-	m->budget -= min(m->budget, p->walk->work);
-	if (d && mvcc_before(d->start, p->q->at))
-		return 1;
-	err = mvcc_rewind(m, v, p->q->at);
-	if (err || !v->version)
+	err = find_version(m, p, key, v);
+	if (err <= 0)
 		return err ?: 1;
 	if (!(p->q->flags & PBFT_MVCC_COUNT_ONLY) && (!p->q->limit || p->listed < p->q->limit)) {
 		if (p->sparse ? v->vlen > MVCC_INLINE : size + v->vlen > space && v->vlen > SMALL_VALUE)
@@ -74,7 +113,7 @@ static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct
 	p->counted++;
 	/* If no count is wanted, stop one key past the limit, which shows that more keys exist. */
 	p->walk->ended |= p->q->flags & PBFT_MVCC_NO_COUNT && p->counted > p->listed;
-	return err ?: 1;
+	return min(err, 0) ?: 1;
 }
 
 static int write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve, bool sparse)
@@ -104,6 +143,8 @@ static int write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve
 	} while (ret > 0);
 	if (more > 0)
 		mvcc_put_string(m->out, key);
+	if (q->flags & MVCC_SPLIT && p.full && !p.reducible)
+		ret = write_splits(m, &p, key, &v);
 	mvcc_walk_end(&walk);
 	mvcc_patch(m->out, start, more ? MVCC_PAGE_MORE : MVCC_PAGE_LAST, 1);
 	mvcc_patch(m->out, start + 1, p.counted, 4);
@@ -142,8 +183,10 @@ int mvcc_op_page(struct mvcc *m, struct mvcc_reader *r)
 	q.flags = mvcc_get(r, 1);
 	q.limit = mvcc_get(r, 4);
 	q.range = mvcc_get_range(r, m->key_max);
-	if (!mvcc_get_done(r) || q.flags & ~MVCC_RANGE_FLAGS)
+	if (!mvcc_get_done(r) ||
+	    q.flags & ~(MVCC_RANGE_FLAGS | (m->op->read && mvcc_has(m, BULK) ? MVCC_SPLIT : 0)))
 		return PBFT_MVCC_MALFORMED;
+	m->sparse |= q.flags & MVCC_SPLIT;
 	if (q.at.rev < m->meta.released)
 		return PBFT_MVCC_COMPACTED;
 	return mvcc_check_range(m, PBFT_ACCESS_READ, &q.range) ?: check_reached(m, q.at) ?:
