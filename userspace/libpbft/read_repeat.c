@@ -67,7 +67,7 @@ bool pbft_read_ask_others(struct pbft_client *c, struct slot *s, u64 now)
 /* The reads' own round trip grows with the losses that caused them to be repeated, so bound it. */
 static u64 repetition_gap(const struct pbft_client *c)
 {
-	return min(read_round_trip(c), 2 * c->round_trip) * PBFT_OP_MAX / c->bulk.bytes;
+	return min(read_round_trip(c), 3 * c->round_trip) * PBFT_OP_MAX / c->bulk.bytes;
 }
 
 static bool may_repeat(struct pbft_client *c, struct slot *s, u64 now)
@@ -176,6 +176,24 @@ void pbft_read_fragment_arrived(struct pbft_client *c, struct slot *s, u32 count
 	p->fragments_missing -= !!p->fragments_missing;
 	pause = max_t(u64, (read_round_trip(c) + now - p->fragments_since) / 2, FRAGMENT_WAIT);
 	s->resend_early_at = min(now + pause, p->fragments_since + most);
+}
+
+/*
+ * Behind a short queue a result needs many bursts. So the repetitions count only while they bring no new
+ * fragment. The replier's time stays limited.
+ */
+static void note_new_fragments(struct slot *s)
+{
+	struct read_progress *p = &s->read;
+	u32 held = 0;
+
+	for (u32 i = 0; s->reasm && i < PBFT_REASM_SLOTS; i++)
+		held = max(held, s->reasm->slot[i].buf ? s->reasm->slot[i].got : 0);
+	if (held > p->fragments_held && p->asked_replier > 1) {
+		p->repeats -= p->asked_replier - 1;
+		p->asked_replier = 1;
+	}
+	p->fragments_held = held;
 }
 
 static bool body_overdue(struct pbft_client *c, struct slot *s, const struct read_tally *t, u64 now)
@@ -287,8 +305,10 @@ bool pbft_read_overdue(struct pbft_client *c, struct slot *s, u64 now)
 	}
 	pbft_client_expire_votes(c, s, now);
 	t = pbft_read_tally(c, s);
-	if (is_body_due(s, now))
+	if (is_body_due(s, now)) {
+		note_new_fragments(s);
 		return body_overdue(c, s, &t, now);
+	}
 	if (!needs_replier(c, s, &t) || !s->resend_early_at)
 		return quorum_overdue(c, s, &t, now);
 	pbft_read_ask_others(c, s, now);

@@ -78,6 +78,7 @@ struct read_progress {
 	/* When the first fragment arrived since the replier was last asked, or 0, and how many lack. */
 	u64 fragments_since;
 	u32 fragments_missing;
+	u32 fragments_held;	/* of all bursts, when the replier was last asked */
 };
 
 /* The transmission of a fragmented request (send_pace.c). */
