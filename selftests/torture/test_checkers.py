@@ -85,6 +85,12 @@ def test_naming():
         machines[2].set_forger("byzantine-pbftd")
         fails("a correct replica that a client names fails the run", "is named by",
               run.monitor.progress, 1000)
+    with cluster() as (run, machines), mock.patch.object(run.monitor.naming, "named", dict):
+        run.cluster.ended.add(machines[2])
+        machines[2].set_forger("stale-pbftd")
+        machines[2].injector.stale_rate = ALWAYS
+        fails("a correct replica that a peer names fails the run", "is named by its peer",
+              run.monitor.progress, 1000)
 
 
 def test_recovery():

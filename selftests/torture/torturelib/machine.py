@@ -19,6 +19,7 @@ from .common import FIRST_MACHINE_HOST, HELPERS, PORT, PROGRAMS, Failure
 RESTART_DELAY = 0.3
 METRICS_PORT = 9100
 PROBE_SECONDS = 10
+SCRAPE_SECONDS = 0.5
 
 
 def _await_session(leader: int) -> None:
@@ -191,19 +192,29 @@ class Machine:
         done = self._pbftctl("show", self.name if self.in_kernel else f"./{self.db}", "--json")
         return {} if done.returncode else dict(json.loads(done.stdout)[0])
 
-    def why_not_ready(self) -> str:
-        """Ask /readyz. Return nothing if the replica is ready, and otherwise the reason."""
+    def _get(self, path: str, seconds: float) -> tuple[bool, str]:
+        """Return whether the daemon has served this page, and the page or the error."""
         try:
             with socket.socket() as probe:
-                probe.settimeout(PROBE_SECONDS)
+                probe.settimeout(seconds)
                 probe.connect((self.address, METRICS_PORT))
-                probe.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
+                probe.sendall(f"GET {path} HTTP/1.0\r\n\r\n".encode())
                 head, _, body = probe.makefile("rb").read().partition(b"\r\n\r\n")
         except OSError as error:
-            return str(error)
-        if head.split()[1:2] == [b"200"]:
+            return False, str(error)
+        return head.split()[1:2] == [b"200"], body.decode(errors="replace")
+
+    def why_not_ready(self) -> str:
+        """Ask /readyz. Return nothing if the replica is ready, and otherwise the reason."""
+        ready, text = self._get("/readyz", PROBE_SECONDS)
+        return "" if ready else text.strip() or "no answer"
+
+    def metrics(self) -> str:
+        """Return the page of metrics, or nothing if the daemon does not serve it soon."""
+        if not self.running or self.paused:
             return ""
-        return body.decode(errors="replace").strip() or "no answer"
+        served, page = self._get("/metrics", SCRAPE_SECONDS)
+        return page if served else ""
 
     def _pbftctl(self, *arguments: str) -> "subprocess.CompletedProcess[bytes]":
         return subprocess.run([str(self.programs / "pbftctl"), *arguments], capture_output=True,

@@ -39,7 +39,7 @@ class Monitor:
         self.naming.observe(self.cluster.machines)
         self._checks += 1
         if self._checks % 20 == 0:
-            self.naming.check()
+            self.naming.check(self.cluster.members)
             self._restart_failed_journals()
         for workload in self.workloads:
             if workload.failure:
@@ -131,6 +131,8 @@ class Monitor:
             return all((epoch, m) in recovered for m in voters)
 
         self.wait("all voters to vote and catch up", all_recovered, 0.3)
+        # The next fault may restart a replica, which then forgets its evidence.
+        self.naming.check(self.cluster.members)
 
     def _has_recovered(self, machine: Machine, epoch: int, since: int) -> bool:
         status = machine.status()

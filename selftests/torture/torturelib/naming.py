@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Collects the replicas that clients have named for wrong replies. A correct one must not be."""
+"""Collects the replicas that clients or peers have named as faulty. A correct one must not be."""
 import re
 import threading
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
 import pbft
 
+from .cluster import Members
 from .common import Failure
 from .machine import Machine
 
 WARNING = re.compile(r"replica \d+ \((\S+)\) contradicted the other replicas")
+IDENTITY = re.compile(r'^pbft_replica_info{.*\bepoch="(\d+)",replica="(\d+)"', re.M)
+EVIDENCE = re.compile(r'^pbft_peer_evidence_total{peer="(\d+)",kind="(\w+)"} [1-9]', re.M)
 LOGS = "etcd.log", "redis-*.log", "jobs.log"
 
 _lock = threading.Lock()
@@ -61,7 +64,16 @@ class Naming:
                 _named.setdefault(found[1], log.name)
         return dict(_named)
 
-    def check(self) -> None:
-        for address, witness in self.named().items():
+    def _named_by_peers(self, members: Members) -> Iterator[tuple[str, str]]:
+        """Yield the addresses against which a correct voter has evidence, each with the witness."""
+        for number, voter in enumerate(members.voters):
+            page = "" if voter.address in self._faulty else voter.metrics()
+            # In another epoch the ids may stand for other machines.
+            if IDENTITY.findall(page) == [(str(members.epoch), str(number))]:
+                for peer, kind in EVIDENCE.findall(page):
+                    yield members.voters[int(peer)].address, f"its peer {voter}, for a {kind}"
+
+    def check(self, members: Members) -> None:
+        for address, witness in (*self.named().items(), *self._named_by_peers(members)):
             if address not in self._faulty:
                 raise Failure(f"the correct replica at {address} is named by {witness}")

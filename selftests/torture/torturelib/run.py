@@ -126,7 +126,7 @@ class Run:
             monitor.wait_while_answered(f"the final reads of {workload.name}", workload,
                                         lambda: not workload.is_alive())
         monitor.check()
-        monitor.naming.check()
+        monitor.naming.check(self.cluster.members)
         self.history.check(Path("history"))
 
     @contextlib.contextmanager
