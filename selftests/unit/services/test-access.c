@@ -158,8 +158,11 @@ static void test_changes(void)
 	ok(denied(ask(101, get("a"))), "the rules hold after a restart");
 }
 
-/* The replica sends a result at once if it is older than the tentative batch, and not timeless. */
-static void test_tentative_events(void)
+/*
+ * If the last batch is tentative or not durable, the replica sends a result at once that is older and
+ * not timeless. It then names the batch before, and clients compare it with the results of that one.
+ */
+static void test_latest_events(bool tentative)
 {
 	u8 put[64], poll[64] = { MVCC_MAGIC, MVCC_OP_EVENTS, 0 };
 	struct pbft_kv_writer w = { poll, sizeof(poll), 3 };
@@ -171,12 +174,18 @@ static void test_tentative_events(void)
 	open_with_rules("mvcc");
 	ask(101, get("a"));
 	rq_call(100, change("assign 101 b"));
-	rq_tentative = true;
+	rq_tentative = tentative;
 	rq_call(100, (struct pbft_slice){ put, pbft_kv_put(put, sizeof(put), "b", 1, "unsure", 6) });
 	rq_tentative = false;
 	ok(rq_contains(ask(101, (struct pbft_slice){ poll, w.len }), "unsure") &&
 	   (!since || since == rq_store->head.seq),
-	   "a role's watch does not pass an event of a tentative batch for an older one");
+	   "a role's watch does not pass an event of a %s batch for an older one",
+	   tentative ? "tentative" : "committed");
+	if (tentative)
+		return;
+	rq_call(100, change("allow b read c"));
+	ask(101, (struct pbft_slice){ poll, w.len });
+	ok(since == rq_store->head.seq, "its events are no older than the rules");
 }
 
 static void test_reused_id(void)
@@ -250,7 +259,8 @@ int main(void)
 	test_colliding_scopes();
 	test_secret_tags();
 	test_changes();
-	test_tentative_events();
+	test_latest_events(true);
+	test_latest_events(false);
 	test_reused_id();
 	test_custom_service();
 	pbft_store_close(rq_store);
