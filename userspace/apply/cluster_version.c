@@ -5,6 +5,7 @@
  */
 #include "cluster_version.h"
 #include "core/base/quorum.h"
+#include "recent.h"
 #include "store/state_record.h"
 
 union record {
@@ -45,6 +46,8 @@ static int enable(struct pbft_store *st, u64 version)
 	if (version > PBFT_CLUSTER_VERSION_MAX)
 		return pbft_store_error(st, -EINVAL, "the log enables cluster version %llu, and this release knows up to %u; upgrade this machine",
 					(unsigned long long)version, PBFT_CLUSTER_VERSION_MAX);
+	/* A read of any key may now have another result, for example instead of MALFORMED. */
+	pbft_recent_all_changed(st);
 	return pbft_store_enable_version(st, version);
 }
 

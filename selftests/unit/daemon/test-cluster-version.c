@@ -3,6 +3,8 @@
 #include "../kvstore.h"
 #include "../tap.h"
 #include "apply/cluster_version.h"
+#include "apply/recent.h"
+#include "lib/ops/kv.h"
 #include "pbftd/votes/vote.h"
 #include "store/record.h"
 
@@ -107,6 +109,24 @@ static void membership_change(void)
 	ok(has(3, 3), "any later vote enables it");
 }
 
+/* A client names a replica whose result differs from the others' for the same batch. */
+static void reads(void)
+{
+	u8 op[16];
+	const struct pbft_read read = { .client = 100, .op = op, .op_len = pbft_kv_get(op, sizeof(op), "k", 1) };
+	struct pbft_result result;
+	u64 before, after;
+
+	begin("reads");
+	pbft_apply_read(st, &read, &result, &before);
+	offer(0x7, 3);
+	pbft_apply_read(st, &read, &result, &before);
+	pbft_recent_changes(st);
+	offer(0x8, 3);
+	ok(pbft_apply_read(st, &read, &result, &after) == 1 && !before && after == st->head.seq &&
+	   !pbft_recent_changes(st), "the batch that enables a version may change the result of any read");
+}
+
 static bool strips(const char *text, u32 version, const char *rest)
 {
 	MDB_val name = { strlen(text), (void *)text };
@@ -133,6 +153,7 @@ int main(void)
 	test_begin();
 	voting();
 	membership_change();
+	reads();
 	marks();
 	pbft_store_close(st);
 	pbft_store_results_free(&res);
