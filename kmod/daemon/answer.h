@@ -18,6 +18,7 @@ struct pbft_answer {
 	u64 space_until;
 	struct pbft_read read;
 	u64 since;
+	bool stream;
 	/*
 	 * The read cache's tags for the parts of the state that the read depends on, or that the
 	 * batch has changed. All zero if the daemon gave none.
@@ -31,7 +32,7 @@ struct pbft_answer {
  * pbft_result_decode() returns the result's status.
  */
 u32 pbft_result_decode(const struct nlattr *attr, struct pbft_result *res);
-void pbft_read_decode(const struct nlattr *attr, struct pbft_read *read);
+void pbft_read_decode(const struct nlattr *attr, struct pbft_answer *a);
 
 /* The caller of the following functions must hold inst->lock. */
 

@@ -542,7 +542,7 @@ int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info)
 			return err;
 		a.results.results = &res;
 	}
-	pbft_read_decode(req, &a.results.read);
+	pbft_read_decode(req, &a.results);
 	a.results.since = nla_get_u64(since);
 	return answer(info, &a);
 }

@@ -459,6 +459,11 @@ struct pbft_nl_request {
  * of the client's stored session, as an le64.
  */
 #define PBFT_RF_STORED		(1U << 0)
+/*
+ * In READ_DONE: the READ continues a stream, such as a watch. If its result must wait for a commit,
+ * tentative execution goes on nevertheless. Older modules ignore this flag.
+ */
+#define PBFT_RF_STREAM		(1U << 1)
 
 /*
  * If BIND's reply has PBFT_A_COSTS, the bits of a result's status from this one on may hold the

@@ -26,6 +26,7 @@ struct pbft_apply {
 	 */
 	struct pbft_waiters *waiters;
 	u64 read_records;	/* how many records the last read has examined */
+	bool read_streams;	/* it continues a stream: see struct pbft_read_answer */
 	/* This batch has already updated the clock by which the leases of mvcc expire. */
 	bool batch_ticked;
 	/* Operations that must not be executed (skip.c); NULL: not loaded yet. */

@@ -127,6 +127,7 @@ int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out)
 		} else {
 			pbft_packed_add(&w, op.status, op.result.out, op.result.len);
 			whole->since = max(whole->since, op.immutable && !tentative ? 0 : op.since);
+			st->apply->read_streams &= op.immutable;
 		}
 		whole->records += op.records;
 		full = full || whole->records > READ_RECORDS_MAX ||

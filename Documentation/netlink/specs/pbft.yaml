@@ -218,6 +218,11 @@ definitions:
         doc: >-
           The READ has no operation. It asks for the stored result of operation t of
           that session.
+      -
+        name: stream
+        doc: >-
+          In READ_DONE, the READ continues a stream, such as a watch. If its result must
+          wait for a commit, tentative execution goes on nevertheless.
   -
     type: struct
     name: nl-head

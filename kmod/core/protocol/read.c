@@ -250,7 +250,8 @@ static void reply(struct pbft_core *c, struct pbft_client *cl, struct pbft_pendi
 		pbft_send_client(c, cl->id, buf);
 		return;
 	}
-	pbft_tentative_delays_read(c, arrived);
+	if (!ans->stream)
+		pbft_tentative_delays_read(c, arrived);
 	r->since = c->now;
 	hold(c, cl, r, buf, ans->seq);
 	pbft_buf_put(buf);

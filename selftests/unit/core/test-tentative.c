@@ -372,10 +372,10 @@ static void make_stable(void)
 }
 
 /* A READ is held for the tentative batch 2. It has arrived before that batch if @waited. */
-static void test_pause(bool waited)
+static void test_pause(bool waited, bool stream)
 {
 	static const struct pbft_result res = { .status = PBFT_ST_OK };
-	const struct pbft_read_answer ans = { .seq = 2, .since = 2, .res = &res };
+	const struct pbft_read_answer ans = { .seq = 2, .since = 2, .res = &res, .stream = stream };
 	struct peers_batch b = peers_one(2, 2);
 	u32 tentative = 0;
 
@@ -389,7 +389,10 @@ static void test_pause(bool waited)
 	if (!waited)
 		peers_read(&p, PEERS_CLIENT, 1);
 	pbft_read_done(p.core, p.now, &p.read, &ans);
+	peers_drain(&p);
+	ok(!p.sent[PBFT_READ_REPLY], "%s waits for the commit", stream ? "a poll" : "a READ");
 	commit(&b);
+	ok(read_reply_is(1, 2, 0), "its reply then names that batch");
 	for (u64 seq = 2; seq < 2 + peers_window; seq += 2) {
 		make_stable();
 		tentative += runs_tentatively(seq + 1);
@@ -397,6 +400,8 @@ static void test_pause(bool waited)
 	}
 	if (waited)
 		ok(tentative == peers_window, "a READ that waited for a change causes no pause");
+	else if (stream)
+		ok(tentative == peers_window, "a poll that meets a tentative batch causes no pause");
 	else
 		ok(!tentative, "after a delayed READ, a window of batches executes at the commit");
 	make_stable();
@@ -500,8 +505,9 @@ int main(void)
 	test_suspended();
 	test_reads(true);
 	test_reads(false);
-	test_pause(false);
-	test_pause(true);
+	test_pause(false, false);
+	test_pause(true, false);
+	test_pause(false, true);
 	test_no_gain();
 	test_refused();
 	test_client_gone(true);

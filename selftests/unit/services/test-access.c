@@ -188,6 +188,63 @@ static void test_latest_events(bool tentative)
 	ok(since == rq_store->head.seq, "its events are no older than the rules");
 }
 
+/*
+ * Does @op show the tentative write in a way that makes the replica hold the result back? It sends
+ * one at once that is older than the tentative batch, and not timeless.
+ */
+static bool is_held(u32 client, struct pbft_slice op)
+{
+	return rq_contains(ask(client, op), "unsure") && (!since || since == rq_store->head.seq);
+}
+
+static void check_tentative(u32 client, struct pbft_slice op, bool stream, const char *what)
+{
+	ok(is_held(client, op) && rq_store->apply->read_streams == stream,
+	   "%s %s a role waits for a tentative batch, and %s", what, client == 100 ? "without" : "with",
+	   stream ? "continues a stream" : "is no stream");
+}
+
+static void write_tentatively(const char *key)
+{
+	u8 put[64];
+
+	ask(101, get("a"));
+	rq_call(100, change("assign 101 b"));
+	rq_tentative = true;
+	rq_call(100, (struct pbft_slice){ put, pbft_kv_put(put, sizeof(put), key, strlen(key), "unsure", 6) });
+	rq_tentative = false;
+}
+
+static void test_tentative_events(u32 client)
+{
+	u8 poll[64] = { MVCC_MAGIC, MVCC_OP_EVENTS, 0 };
+	struct pbft_kv_writer w = { poll, sizeof(poll), 3 };
+
+	mvcc_put_pos(&w, (struct mvcc_pos){ 2, 0 });
+	mvcc_put(&w, 1, 8);
+	mvcc_put(&w, 0, 8);
+	mvcc_put_range(&w, TEXT("b"), TEXT(""));
+	open_with_rules("mvcc");
+	write_tentatively("b");
+	check_tentative(client, (struct pbft_slice){ poll, w.len }, true, "a watch");
+	check_tentative(client, range("b"), false, "a Range");
+	check_tentative(client, rq_packed((struct pbft_slice){ poll, w.len }, 2), true, "a packed poll");
+	check_tentative(client, rq_packed(range("b"), 2), false, "a packed Range");
+}
+
+static void test_tentative_records(u32 client)
+{
+	static struct pbft_service_ops service;
+
+	open_with_rules("kv");
+	service = *pbft_service_of(rq_store);
+	service.publishes = "b/";
+	rq_store->service = &service;
+	write_tentatively("b/1");
+	check_tentative(client, TEXT(PBFT_FOLLOW_MAGIC), true, "follow");
+	check_tentative(client, get("b/1"), false, "a get");
+}
+
 static void test_reused_id(void)
 {
 	const struct pbft_deferred_op fetch = { PBFT_DEFERRED_MAGIC, 1 };
@@ -261,6 +318,10 @@ int main(void)
 	test_changes();
 	test_latest_events(true);
 	test_latest_events(false);
+	for (u32 client = 100; client <= 101; client++) {
+		test_tentative_events(client);
+		test_tentative_records(client);
+	}
 	test_reused_id();
 	test_custom_service();
 	pbft_store_close(rq_store);
