@@ -180,6 +180,7 @@ struct pbft_core {
 	u64 answered;
 	struct pbft_tentative tentative;
 	u64 read_floor;		/* READs are refused until this batch is executed: read.c */
+	u64 restart_floor;	/* what a restart has raised read_floor to, or 0 */
 	u64 app_progress;	/* when the application last answered */
 	bool fetching;		/* a state transfer is in progress */
 	bool repairing;		/* the transfer replaces a damaged state */

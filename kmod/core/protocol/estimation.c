@@ -101,21 +101,25 @@ static void note_asked(struct pbft_core *c, u32 by, u64 point)
 }
 
 /*
- * Ask the proposer to fill the log with null batches up to the next checkpoint. This reuses the
+ * Ask the proposer to fill the log with null batches up to checkpoint @point. This reuses the
  * REJOIN message, by which a recovering replica asks for null batches or a view change. It causes
  * no view change here, because peers start one only if the sender has already reached the
  * checkpoint that the REJOIN names.
  */
+void pbft_request_padding(struct pbft_core *c, u64 point)
+{
+	if (c->has_turns)
+		c->pad_until = max(c->pad_until, point);
+	note_asked(c, c->self, point);
+	send_rejoin(c, point, c->view);
+}
+
 void pbft_request_checkpoint(struct pbft_core *c)
 {
-	u64 seen = max(c->max_seen, c->h), next;
+	u64 seen = max(c->max_seen, c->h);
 
 	seen = max(seen, c->fetch.seq);
-	next = (seen / c->cfg.k + 1) * c->cfg.k;
-	if (c->has_turns)
-		c->pad_until = max(c->pad_until, next);
-	note_asked(c, c->self, next);
-	send_rejoin(c, next, c->view);
+	pbft_request_padding(c, (seen / c->cfg.k + 1) * c->cfg.k);
 }
 
 void pbft_estimation_tick(struct pbft_core *c)

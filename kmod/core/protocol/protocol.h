@@ -208,5 +208,6 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
  * executed every batch that clients may have seen through our earlier replies.
  */
 void pbft_read_floor_raise(struct pbft_core *c);
+void pbft_read_floor_approach(struct pbft_core *c);
 
 #endif /* PBFT_CORE_PROTOCOL_PROTOCOL_H */

@@ -126,9 +126,30 @@ void pbft_read_floor_raise(struct pbft_core *c)
 {
 	u64 last = c->own_count ? c->own[c->own_count - 1].seq : 0;
 
-	if (c->cfg.restore && !c->read_floor)
+	if (c->cfg.restore && !c->read_floor) {
 		c->read_floor = max(c->h, last) + c->cfg.l;
+		c->restart_floor = c->cfg.read_only ? c->read_floor : 0;
+		c->status_soon |= c->cfg.read_only;
+	}
 	c->read_floor = max(c->read_floor, c->executed.seq);
+}
+
+/*
+ * A quiet cluster would take minutes to pass that window, so ask for null batches. Ask for one
+ * interval at a time, so that the next remains for the clients while a checkpoint is written.
+ *
+ * Only our own restart is a reason, because a faulty primary can raise read_floor by an undo. A
+ * primary does not ask for itself, because the backups would withdraw their excuses for slow disks
+ * (disks.c). They answer the READs meanwhile, or they have restarted too and ask.
+ */
+void pbft_read_floor_approach(struct pbft_core *c)
+{
+	const u64 next = c->h + c->cfg.k;
+
+	if (next > c->restart_floor || c->last_committed >= next || c->estimation.active)
+		return;
+	if (c->cfg.turn || c->n == 1 || !pbft_is_primary(c))
+		pbft_request_padding(c, next);
 }
 
 static bool may_read(const struct pbft_core *c)

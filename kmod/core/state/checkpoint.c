@@ -382,6 +382,7 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 	move_high_claims(c);
 	c->next_seq = max(c->next_seq, seq + 1);
 	c->quorum_lost = false;
+	c->status_soon |= seq < c->restart_floor;	/* for pbft_read_floor_approach() */
 	c->cnt.stable++;
 	persist_h(c);
 	/*

@@ -118,6 +118,7 @@ void pbft_estimation_check(struct pbft_core *c);
 void pbft_estimation_discard(struct pbft_core *c, u64 who);
 /* Ask the primary to order null batches, so that an idle cluster reaches its next checkpoint. */
 void pbft_request_checkpoint(struct pbft_core *c);
+void pbft_request_padding(struct pbft_core *c, u64 point);
 /*
  * Peer @from reports @view; @pending means that it is still waiting to enter that view. If the peer
  * stays pending in a view ahead of ours for cfg.t_rejoin, start a view change too, because the peer
