@@ -232,6 +232,97 @@ static void test_pace(void)
 	pbft_store_close(src);
 }
 
+/*
+ * Let peer @from ask peer 0 for the root of @src in each ms of @seconds. An answer takes half a ms.
+ * Peer 0 has a client's request every @gap ms, or none if that is 0. Return the percentage of the
+ * time that it has spent on answers.
+ */
+static u32 pester(struct pbft_store *src, u32 from, u32 seconds, u32 gap)
+{
+	u32 answers = 0;
+
+	clock_step = MS / 2;
+	for (u32 i = 0; i < 1000 * seconds; i++) {
+		now += MS;
+		if (gap && i % gap == 0)
+			pbft_xfer_account_work(peers[0].x);
+		answers += !!ask(from, 0, &src->tree.root.digest, src->head.seq, 0, 0);
+	}
+	clock_step = 0;
+	return answers / (20 * seconds);
+}
+
+static void test_endless(struct pbft_store *src, u32 gap)
+{
+	u32 part;
+
+	network(src, src);
+	ok(pester(src, 1, 4, gap) == 50, "a peer is at first served at full speed");
+	pester(src, 1, 1, gap);
+	part = pester(src, 1, 20, gap);
+	ok(part == 6, "beside a request every %u ms, a peer that never stops gets %u %% of the time",
+	   gap, part);
+	ok(pester(src, 2, 4, gap) == 50, "another peer still has its own allowance");
+	pester(src, 1, 5, gap);
+	pester(src, 1, 3, 0);
+	ok(pester(src, 1, 20, 0) == 50, "without clients the first peer is served at full speed");
+	now += 33000 * MS;
+	ok(pester(src, 1, 4, gap) == 50, "after a rest it has its whole allowance again");
+}
+
+static u64 throttled_by_peers(void)
+{
+	return pbft_xfer_stats(peers[1].x)->throttled + pbft_xfer_stats(peers[2].x)->throttled +
+	       pbft_xfer_stats(peers[3].x)->throttled;
+}
+
+/*
+ * A wiped replica fetches everything from busy peers, and then twice more what has changed. That
+ * takes more of their time than the allowance for a small state.
+ */
+static void test_honest_return(void)
+{
+	struct pbft_store *src = test_store("x-busy", 0), *st = test_store("x-returning", 1);
+
+	network(src, st);
+	for (u32 round = 1; round <= 3; round++) {
+		test_fill_large(src, 0, round == 1 ? 1000 : 500, 50000, round);
+		fetch_beside(src, 0xe, MS / 4);
+	}
+	ok(!throttled_by_peers(), "a correct replica returns to a busy cluster without a refusal");
+	pbft_store_close(src);
+	pbft_store_close(st);
+}
+
+/* A replica that could not catch up with a peak of the load has spent its allowances. */
+static void test_late_return(void)
+{
+	struct pbft_store *src = test_store("x-peak", 0), *st = test_store("x-late", 1);
+	struct pbft_digest root;
+	u64 end;
+
+	test_fill_large(src, 0, 500, 20000, 1);
+	pbft_store_checkpoint(src, &root);
+	network(src, st);
+	clock_step = 10 * MS;
+	for (u32 i = 0; i < 3000; i++) {
+		now += MS;
+		pbft_xfer_account_work(peers[1 + i % 3].x);
+		ask(0, 1 + i % 3, &root, src->head.seq, 0, 0);
+	}
+	ok(throttled_by_peers(), "a replica has spent its allowance at its peers");
+	clock_step = MS / 10;
+	pbft_xfer_fetch(peers[0].x, now, &src->head, &root, 0xe);
+	for (end = now + 10000 * MS; now < end && step();)
+		for (u32 i = 1; i < 4; i++)
+			pbft_xfer_account_work(peers[i].x);
+	clock_step = 0;
+	ok(installed_seq == src->head.seq, "it still fetches 10 MB from the busy cluster, in %llu ms",
+	   10000 - (end - now) / MS);
+	pbft_store_close(src);
+	pbft_store_close(st);
+}
+
 int main(void)
 {
 	struct pbft_store *src;
@@ -246,6 +337,10 @@ int main(void)
 	test_large();
 	test_pins();
 	test_pace();
+	test_endless(src, 1);
+	test_endless(src, 1000);
+	test_honest_return();
+	test_late_return();
 	network_end();
 	pbft_store_close(src);
 	return done_testing();

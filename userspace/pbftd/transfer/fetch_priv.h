@@ -32,6 +32,7 @@
  */
 #define XFER_LARGE	(4u << 20)
 #define XFER_STEP_CHUNKS	128
+#define XFER_BYTE_TIME	10	/* assumed time to encode one byte of a page, in ns */
 #define XFER_HASH_RATE	(64u << 20)	/* bytes that a slow peer hashes and copies per second */
 /*
  * If we still lag after this many state transfers in a row that each took less than XFER_STALL, the
@@ -100,9 +101,11 @@ struct xfer_budget {
 };
 
 struct xfer_pace {
-	/* The next four fields limit the time that we spend on serving peers' state transfers. */
+	/* The fields up to @used_by limit the time that we spend on serving peers' state transfers. */
 	u32 worked;		/* client batches and reads since @checked_at */
 	u64 checked_at;
+	u64 worked_at;		/* the last check that found any; 0: none has */
+	bool has_clients;	/* that was less than XFER_STALL ago */
 	bool busy;		/* clients are so active that serving peers is throttled */
 	/*
 	 * A virtual clock that advances with the time that we spend on serving peers. While it is
@@ -110,6 +113,8 @@ struct xfer_pace {
 	 * fetch from us to pause.
 	 */
 	u64 used;
+	/* The time for which we serve one peer beyond the share, and a clock like @used for each. */
+	u64 allowance, used_by[PBFT_N_MAX];
 	/*
 	 * A busy peer may ask us to pause fetching. This counts down the checkpoint transfers,
 	 * including the current one, in which we still honor pause requests. At 0 we fetch at full
@@ -263,12 +268,14 @@ int pbft_xfer_changes_verify(struct pbft_xfer *x, struct xfer_job *j, u64 now);
  */
 int pbft_xfer_check(struct pbft_xfer *x, bool *done);
 
+/* May we serve a request of @peer? @tree is that of our state, whose size sets the allowance. */
+bool pbft_pace_admits(struct xfer_pace *p, u64 now, u32 peer, const struct pbft_tree *tree);
 /*
  * Call these two before and after serving a peer's request, to measure its CPU time for the
  * throttling in throttle.c. @began is the result of pbft_pace_begin().
  */
-u64 pbft_pace_begin(struct xfer_pace *p, u64 now);
-void pbft_pace_end(struct xfer_pace *p, u64 now, u64 began, u32 chunks);
+u64 pbft_pace_begin(const struct xfer_pace *p);
+void pbft_pace_end(struct xfer_pace *p, u64 now, u32 peer, u64 began, u32 chunks);
 /* Return the pause, in ms, to request from the fetching peer. */
 u16 pbft_pace_pause_ms(const struct xfer_pace *p, u64 now);
 /*
@@ -287,6 +294,15 @@ u64 pbft_pace_deadline(const struct xfer_pace *p, u64 now);
 void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
 		     const struct pbft_xfer_get *req, u32 len);
 void pbft_xfer_cache_free(struct pbft_xfer *x);
+
+static inline u64 pbft_xfer_state_bytes(const struct pbft_tree *tree)
+{
+	u64 bytes = 0;
+
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
+		bytes += tree->page[i].size;
+	return bytes;
+}
 
 static inline u32 xfer_chunk_max(const struct pbft_xfer *x)
 {

@@ -6,6 +6,7 @@
  * Each peer has two rate limits. One is on datagrams per second. The other is on the time that we
  * spend encoding pages for it, because the thread that executes batches does the encoding. A peer
  * may have one whole state encoded at full speed, and after that gets a fraction of our time.
+ * While we have clients, throttle.c also limits a peer that never stops fetching.
  */
 #include <errno.h>
 #include "serve_cache.h"
@@ -19,11 +20,6 @@
  */
 #define ENCODE_COST	4
 #define ENCODE_CREDIT	(1000 * NSEC_PER_MSEC)
-/*
- * Assumed time to encode one byte of a page, in ns. It sets the burst size of the per-peer rate
- * limit, so that one burst is enough to encode the whole state.
- */
-#define ENCODE_BYTE	10
 /*
  * Even within such bursts, all peers together get only two thirds of our time, and 250 ms of it in
  * one piece. A queue of their requests is then dropped before it can cause a view change. A peer that
@@ -52,12 +48,7 @@ static void charge(u64 *used, u64 now, u64 cost)
  */
 static u64 encode_credit(const struct pbft_snapshot *s)
 {
-	u64 bytes = 0;
-	u32 i;
-
-	for (i = 0; i < PBFT_TREE_PAGES; i++)
-		bytes += s->tree.page[i].size;
-	return ENCODE_CREDIT + bytes * ENCODE_BYTE * ENCODE_COST;
+	return ENCODE_CREDIT + pbft_xfer_state_bytes(&s->tree) * XFER_BYTE_TIME * ENCODE_COST;
 }
 
 static bool may_encode(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_snapshot *s)
@@ -220,10 +211,16 @@ static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer
 void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
 		     const struct pbft_xfer_get *req, u32 len)
 {
-	const u64 began = pbft_pace_begin(&x->pace, now), served = x->stats.served;
+	const u64 served = x->stats.served;
+	u64 began;
 
+	if (!pbft_pace_admits(&x->pace, now, peer, &x->st->tree)) {
+		x->stats.throttled++;
+		return;
+	}
+	began = pbft_pace_begin(&x->pace);
 	serve(x, now, peer, req, len);
-	pbft_pace_end(&x->pace, now, began, x->stats.served - served);
+	pbft_pace_end(&x->pace, now, peer, began, x->stats.served - served);
 }
 
 void pbft_xfer_discard(struct pbft_xfer *x, u64 now, u64 seq)

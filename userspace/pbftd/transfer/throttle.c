@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Throttles state transfer so that clients have priority. A daemon that is busy with clients spends
- * a fixed share of its time on serving its state to peers. Beyond that share it asks them to pause,
- * but it never drops or queues their requests.
+ * a fixed share of its time on serving its state to peers. Beyond that share it asks them to pause.
  *
  * A fetching replica pauses only while it fetches the bulk of the state. It then fetches what has
  * changed meanwhile at full speed, because it must outpace the clients' writes. During a pause it
  * keeps fetching from the other peers, so a Byzantine peer cannot stall the transfer.
+ *
+ * A Byzantine peer never pauses, and never catches up. So each peer has an allowance of time beyond
+ * the share, which suffices to fetch the whole state several times. Once that is spent, its requests
+ * beyond the share are dropped. Without clients nothing is counted or dropped, because the cluster
+ * may be waiting for that peer.
  */
 #include "fetch_priv.h"
 
@@ -36,6 +40,8 @@
  */
 #define PAUSE_TARGETS	2
 #define PAUSE_RESET_TIME	(30 * NSEC_PER_SEC)
+/* A peer's allowance: time for the changes that it must catch up with, and for four whole states. */
+#define ALLOWANCE(bytes)	(2 * NSEC_PER_SEC + 4 * XFER_BYTE_TIME * (bytes))
 
 /* ---- limiting the time spent on serving peers ------------------------------------ */
 
@@ -49,30 +55,43 @@ void pbft_xfer_account_work(struct pbft_xfer *x)
  * last check. If the last check was long ago, that count is outdated, so assume that we are not
  * busy.
  */
-static void update_busy(struct xfer_pace *p, u64 now)
+static void update_busy(struct xfer_pace *p, u64 now, const struct pbft_tree *tree)
 {
 	const u64 span = now - p->checked_at;
 
 	if (span < CHECK_INTERVAL)
 		return;
 	p->busy = span < XFER_STALL && p->worked >= span / BUSY_GAP;
+	if (p->worked)
+		p->worked_at = now;
+	p->has_clients = p->worked_at && now - p->worked_at < XFER_STALL;
+	p->allowance = ALLOWANCE(pbft_xfer_state_bytes(tree));
 	p->worked = 0;
 	p->checked_at = now;
 }
 
-u64 pbft_pace_begin(struct xfer_pace *p, u64 now)
+bool pbft_pace_admits(struct xfer_pace *p, u64 now, u32 peer, const struct pbft_tree *tree)
 {
-	update_busy(p, now);
-	return p->busy ? clock_ns(CLOCK_THREAD_CPUTIME_ID) : 0;
+	update_busy(p, now, tree);
+	return !p->has_clients || p->used_by[peer] < now + SHARE * p->allowance;
 }
 
-void pbft_pace_end(struct xfer_pace *p, u64 now, u64 began, u32 chunks)
+u64 pbft_pace_begin(const struct xfer_pace *p)
+{
+	return p->has_clients ? clock_ns(CLOCK_THREAD_CPUTIME_ID) : 0;
+}
+
+void pbft_pace_end(struct xfer_pace *p, u64 now, u32 peer, u64 began, u32 chunks)
 {
 	u64 took;
 
+	if (!p->has_clients)
+		return;
+	took = clock_ns(CLOCK_THREAD_CPUTIME_ID) - began;
+	p->used_by[peer] = max(p->used_by[peer], now) + SHARE * (took + chunks * CHUNK_COST_MIN);
 	if (!p->busy)
 		return;
-	took = max_t(u64, clock_ns(CLOCK_THREAD_CPUTIME_ID) - began, chunks * CHUNK_COST_MIN);
+	took = max_t(u64, took, chunks * CHUNK_COST_MIN);
 	p->used = min_t(u64, max(p->used, now) + SHARE * took, now + PAUSE_MAX);
 }
 
