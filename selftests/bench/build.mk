@@ -13,12 +13,18 @@ bench-fill-src = $(bench)/fill.c
 progs += wan-link
 wan-link-src = $(bench)/wan-link.c
 
+# The benchmarks compare with etcd 3.5, or with the program that ETCD names.
+with-rival = ETCD=$(if $(findstring /,$(ETCD)),$(abspath $(ETCD)),$(or $(ETCD),$(abspath $(B))/etcd-3.5/etcd))
+.PHONY: bench-rival
+bench-rival:
+	$(if $(ETCD),,B=$(B) scripts/fetch-etcd)
+
 .PHONY: bench-distance
 ## bench-distance: compare lists and watches with etcd's over a long link; ARGS goes to distance.py
-bench-distance:
+bench-distance: bench-rival
 	scripts/deps.sh build etcd peers
 	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-etcd wan-link)
-	B=$(B) $(bench)/distance.py $(ARGS)
+	$(with-rival) B=$(B) $(bench)/distance.py $(ARGS)
 
 .PHONY: bench-keys
 ## bench-keys: measure a put with a thousand to ten million keys; ARGS goes to keys.py
@@ -55,11 +61,11 @@ bench-machines:
 
 .PHONY: bench-targets
 ## bench-targets: measure the manual's figures (40 minutes); PARTS names some of targets.py
-bench-targets:
+bench-targets: bench-rival
 	scripts/deps.sh build bench peers etcd
 	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-etcd bench-fill \
 		wan-link)
-	B=$(B) $(if $(PARTS),$(bench)/targets.py $(PARTS),$(bench)/targets.sh)
+	$(with-rival) B=$(B) $(if $(PARTS),$(bench)/targets.py $(PARTS),$(bench)/targets.sh)
 
 bench: $(if $(BENCH_QUICK),,bench-targets)
 

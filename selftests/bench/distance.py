@@ -39,9 +39,10 @@ ROWS = {
     "list": Row("a list of 32 MB, s", "large", {"20": 1.5, "20/1": 3}),
     "beside": Row("a `get` beside that list, ms", "large"),
     "pages": Row("40,000 keys of 1 KB in pages of 500, s", "medium", {"20": 1.3}),
-    "keys": Row("those keys without values, in one list, s", "medium"),
-    "small": Row("a list of 20,000 values of 100 bytes, s", "small"),
-    "watch": Row("a watch of 3000 updates of 4 KB, with previous values, s", "updates", {"20": 2}),
+    "keys": Row("those keys without values, in one list, s", "medium", {"20": 2}),
+    "small": Row("a list of 20,000 values of 100 bytes, s", "small", {"20": 3}),
+    "watch": Row("a watch of 3000 updates of 4 KB, with previous values, s", "updates",
+                 {"20": 2, "20/1": 3}),
     "resume": Row("1000 watches resume, s", "agents", {"20": 3}),
 }
 LOOPBACK_ROWS = {
@@ -142,7 +143,8 @@ class Benchmark:
             cluster.start_gateway()
             etcd = Peer(stack, MEMORY, ETCD, host=FAR, enter=link.enter)
             control = Path("/proc/sys/net/ipv4/tcp_congestion_control").read_text().strip()
-            yield (f"Four replicas and three members of {etcd.name}, whose TCP uses {control}. "
+            yield (f"Four replicas and three members of {etcd.name}, whose TCP uses {control}, "
+                   f"on {run([HERE / 'processors.sh']).strip()}. "
                    f"Medians of {self.options.rounds} rounds, with the seed {self.options.seed}.\n")
             yield ("| | round trip | pbft-etcd | etcd | ratio | range of the rounds "
                    "| MB on the link | reads ordered |\n" + "|---" * 8 + "|")

@@ -3,6 +3,7 @@
 # Runs etcd as the baseline of `make bench-peers`: three members, which tolerate one crash and no
 # Byzantine fault. The load comes from h2load, which sends gRPC requests for one key to the leader.
 # benchlib/peers.py describes this script's commands. PEER_RETAIN limits the age of the history.
+# ETCD names another program than the installed etcd.
 set -eu
 
 # url I client|member: print the URL at which etcd member I serves clients or the other members
@@ -15,7 +16,7 @@ url()
 serve()
 {
 	[ "$1" -lt 3 ] || exit 0
-	exec etcd --name "m$1" --data-dir "$PEER_DIR/m$1" \
+	exec "${ETCD:-etcd}" --name "m$1" --data-dir "$PEER_DIR/m$1" \
 		--heartbeat-interval 500 --election-timeout 5000 \
 		--auto-compaction-retention "${PEER_RETAIN:-0}" \
 		--listen-client-urls "$(url "$1" client)" --advertise-client-urls "$(url "$1" client)" \
@@ -70,7 +71,7 @@ load()
 }
 
 case ${1-} in
-name) echo "etcd $(etcd --version | sed -n 's/^etcd Version: //p')" ;;
+name) echo "etcd $("${ETCD:-etcd}" --version | sed -n 's/^etcd Version: //p')" ;;
 serve) serve "$2" ;;
 ready) ready ;;
 load) load "$2" "$3" "$4" "$5" ;;

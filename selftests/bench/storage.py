@@ -36,13 +36,13 @@ def put(cluster: Joined, keys: int, count: int, *options: object) -> None:
     run(cluster.bench(1, "-w", "put", "--warmup", 0, "--key-space", keys, "--ops", count, *options))
 
 
-def versions() -> list[Path]:
+def versions(release: str = RELEASE) -> list[Path]:
     """Build the release, and return the programs' directories of this tree and of that."""
-    commit = run([HERE.parent / "released/lookup", RELEASE]).split()[1]
+    commit = run([HERE.parent / "released/lookup", release]).split()[1]
     tree = OUT / f"release-{commit}"
     run([HERE.parents[1] / "scripts/first-release", tree,
          *(f"build/bin/{name}" for name in ("pbftctl", "pbftd", "pbft-bench", "pbft-etcd"))],
-        env={**os.environ, "RELEASE": RELEASE})
+        env={**os.environ, "RELEASE": commit})
     return [BUILD / "bin", tree / "build/bin"]
 
 
@@ -111,11 +111,14 @@ def processor() -> Iterator[str]:
 
 
 def kubernetes() -> Iterator[str]:
-    yield "## Kubernetes' writes on a disk\n"
+    name, load = "transactions of 4 KB a second, 64 clients", transactions(4096)
+    tree, release = versions(os.environ.get("RELEASE", "previous"))
+    yield f"## Kubernetes' writes on a disk\n\nOn {run([HERE / 'processors.sh']).strip()}.\n"
     yield from table("`pbft-etcd`", run([ETCD, "name"]).strip())
-    load = transactions(4096)
-    yield row("transactions of 4 KB a second, 64 clients", rates(on_replicas(OUT, load)),
-              rates(on_etcd(OUT, load)), 0, aim=0.9, higher=True)
+    ours = rates(on_replicas(OUT, load, tree))
+    yield row(name, ours, rates(on_etcd(OUT, load)), 0, aim=0.85, higher=True) + "\n"
+    yield from table("now", run([release / "pbft-etcd", "--version"]).strip())
+    yield row(name, ours, rates(on_replicas(OUT, load, release)), 0, aim=1.2, higher=True)
 
 
 def deletion() -> Iterator[str]:

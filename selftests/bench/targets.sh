@@ -10,8 +10,8 @@ mkdir -p "$out"
 	cat <<END
 # Figures
 
-Made by \`make bench-targets\` on $(date +%F), at revision $(git rev-parse --short HEAD || echo unknown), on $(nproc) CPUs
-($(sed -n '/^model name/{s/.*: //p;q}' /proc/cpuinfo)). These are userspace replicas; [kernel replicas are compared with them](machines.md)
+Made by \`make bench-targets\` on $(date +%F), at revision $(git rev-parse --short HEAD || echo unknown), on
+$("$here/processors.sh"). These are userspace replicas; [kernel replicas are compared with them](machines.md)
 on a page of their own. [The method](../internals/benchmarks.md) says what each figure means.
 
 END

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The last part of `make bench-etcd`: etcd's own acceptance test, `etcdctl check perf --load=l`, on the
+# The part perf of `make bench-etcd`: etcd's own acceptance test, `etcdctl check perf --load=l`, on the
 # cluster of pbftctl init behind pbft-etcd, and on three members of etcd. Both use the disk of TMPDIR.
 # Each process stands for a machine. Its figures are those of the minute in which the test writes.
 # shellcheck disable=SC2317 # called by name
@@ -51,22 +51,12 @@ measure()
 	echo "  device bytes for a put, on each of $disks machines: $((written / disks / rate / seconds))"
 }
 
-skip_without etcd etcdctl busybox
-ctl init "$(machine 0)" "$(machine 1)" "$(machine 2)" "$(machine 3)" || bail "$(cat err)"
-ctl join cluster/clients.bundle --dir app || bail "$(cat err)"
-for n in 0 1 2 3; do
-	pbftctl join "$(bundle $n)" --userspace --dir "m$n" --run >"log.$n" 2>&1 &
-	echo $! >"pid.$n"
-	pids="$pids $!"
-done
-logs 1 'cluster version is now' || bail "the cluster does not start: $(tail -n 1 log.1)"
-pbft-etcd -c app/cluster.conf -k app/client.key -l "127.0.0.1:$((port + 1))" 2>log.gateway &
-echo $! >pid.gateway
-pids="$pids $!"
-logs gateway listening || bail "$(cat log.gateway)"
+skip_without "${ETCD:-etcd}" etcdctl busybox
+print_machine
+start_joined
 # shellcheck disable=SC2086 # a list of processes
-measure kpbft "127.0.0.1:$((port + 1))" 4 $pids
-echo "  view changes: $(pbftctl show "$(db 1)" --json | sed -n 's/^ *"view": *\([0-9]*\).*/\1/p' | head -n 1)"
+measure kpbft "$endpoint" 4 $pids
+echo "  view changes: $(view_changes)"
 stop gateway 0 1 2 3
 rm -rf m?
 
@@ -74,4 +64,4 @@ pids=
 start_members
 within 60 find_leader 2>/dev/null || bail "etcd has no leader"
 # shellcheck disable=SC2086
-measure "$(etcd --version | head -n 1)" "$leader" 3 $pids
+measure "$("$peer_etcd" name)" "$leader" 3 $pids

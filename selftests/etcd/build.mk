@@ -11,12 +11,17 @@ demo-kubernetes:
 	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs) $(if $(VMS),modules)
 	PBFT_BIN=$(B)/bin selftests/etcd/kubernetes.sh $(if $(VMS),--vms)
 
-## bench-etcd: compare the pbft-etcd gateway with etcd, using the same client
-bench-etcd:
+bench-etcd-parts = $(or $(PARTS),requests perf kubernetes)
+## bench-etcd: compare the pbft-etcd gateway with etcd; PARTS names some of requests, perf, kubernetes
+bench-etcd: bench-rival
+	$(foreach part,$(filter-out requests perf kubernetes,$(PARTS)),\
+		$(error bench-etcd has no part $(part), only requests, perf and kubernetes))
 	scripts/deps.sh build etcd peers
+	$(if $(filter kubernetes,$(bench-etcd-parts)),B=$(B) scripts/fetch-kubernetes)
 	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs)
-	PBFT_BIN=$(B)/bin selftests/etcd/bench.sh
-	PBFT_BIN=$(B)/bin selftests/etcd/bench-perf.sh
+	for part in $(bench-etcd-parts); do \
+		$(with-rival) PBFT_BIN=$(B)/bin selftests/etcd/bench-$$part.sh || exit; \
+	done
 
 ## bench-import: compare the import of 1 GB from etcd with a restore; ARGS goes to bench-import.sh
 bench-import: $(B)/bin/pbftctl

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 
-// The load generator of bench.sh, on etcd's Go client.
+// The load generator of bench-requests.sh, on etcd's Go client.
 //
 //	load ENDPOINT put|get|watch|large|update|idle|deletion COUNT SECONDS
 //

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# `make bench-etcd`: run the same load generator against pbft-etcd with four replicas, and against
-# the leader of a three-member etcd. Both flush their logs to the disk of TMPDIR. The two take turns
-# for ROUNDS rounds of DURATION seconds, and the table shows the medians. Use an idle machine.
+# The part requests of `make bench-etcd`: run the same load generator against pbft-etcd with four
+# replicas, and against the leader of a three-member etcd. Both flush their logs to the disk of TMPDIR. The two take
+# turns for ROUNDS rounds of DURATION seconds, and the table shows the medians. Use an idle machine.
 # The cluster has the settings of pbftctl init, and the KEY=VALUE words of SETTINGS.
 #
 # The generator is etcd's Go client. On a small machine it takes up to half of the processors, so the
@@ -14,10 +14,6 @@
 . "$USER_TEST/selftests/etcd/lib.sh"
 # shellcheck source=selftests/etcd/lib-bench.sh
 . "$USER_TEST/selftests/etcd/lib-bench.sh"
-
-rounds=${ROUNDS:-5}
-
-median() { cut -d ' ' -f "$2" "$1" | sort -g | sed -n "$(((rounds + 1) / 2))p"; }
 
 # with_h2load ENDPOINT put|get COUNT SECONDS: run COUNT h2load clients, and print their operations
 # per second
@@ -37,12 +33,6 @@ with_h2load()
 			$1 == "requests:" { count = $8 }
 			$1 == "traffic:" { data = $(NF - 1) }
 			END { if (!count || data < least * count) exit 1; print int(count / seconds) }'
-}
-
-print_row()
-{
-	awk -v name="$1" -v a="$(median ours "$2")" -v b="$(median theirs "$2")" -v target="$3" \
-		'BEGIN { printf "%-34s %10s %10s %6.2f  %s\n", name, a, b, a / b, target }'
 }
 
 # row NAME COLUMN TARGET MODE COUNT: run the generator with MODE and COUNT on both systems. Print a
@@ -86,7 +76,7 @@ idle_watchers()
 	print_row "gateway's time for a put, us" 1 "at most 1.2"
 }
 
-skip_without go etcd busybox h2load
+skip_without go "${ETCD:-etcd}" busybox h2load
 build_generator
 
 first_daemon=pbftd journal_size=256M log_settings=${SETTINGS:-ReadOnly=yes}
@@ -94,7 +84,7 @@ start_cluster
 start_gateway
 start_members
 
-echo "$(etcd --version | head -n 1), $(nproc) processors, load $(cut -d ' ' -f 1 /proc/loadavg)"
+print_machine
 printf '%-34s %10s %10s %6s  %s\n' '' pbft-etcd etcd ratio target
 row "put, 1 connection, ms" 2 "at most 1.2" put 1
 row "put, 64 connections, per second" 1 '' put 64
