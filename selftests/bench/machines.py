@@ -43,6 +43,7 @@ class Load(NamedTuple):
 # The loads run in this order on one cluster of each size, whose 1000 keys exist. The path of a
 # write drifts for dozens of operations at a time, so it needs more of them than that of a read.
 # After 256 reads a client asks only a quorum, which would change what is measured.
+# machines.sh knows the loads "watched", "bursts" and "shared" by their names.
 LOADS = [
     Load("put", "`put`", 1, 768, "-w put --sequential"),
     Load("logged", "`put --logged`", 1, 512, "-w put --sequential --logged"),
@@ -51,6 +52,7 @@ LOADS = [
     Load("etcd-put", "etcd `Put`", 1, 512, "-w put --sequential --mvcc"),
     Load("range", "etcd `Range`, repeated", 1, 240, "-w get --mvcc --key-space 1"),
     Load("range-miss", "etcd `Range` of a new key", 1, 240, "-w get --mvcc --key-space 1000000000"),
+    Load("watched", "`put` beside a watch of its key", 1, 768, "-w put --sequential"),
     Load("mix", "9 `Range`, 1 `Put`, 16 keys", 1, 400,
          "-w mix --mvcc --read-percent 90 --key-space 16"),
     Load("gateway", "9 `Range`, 1 `Put`, 16 keys, a gateway with 64 requests", 1, 4000,
@@ -58,7 +60,9 @@ LOADS = [
     Load("ranges", "`Range` of a new key, a gateway with 64 requests", 1, 4000,
          "-w get --mvcc --key-space 1000000000 --depth 64"),
     Load("puts", "`put`, 64 clients", 64, 5000, "-w put"),
-    Load("large", "`put`, ten replicas, 32 clients", 32, 400, "-w put", 10),
+    Load("bursts", "`put`, 64 clients, in bursts", 64, 5000, "-w put"),
+    Load("shared", "`put`, 64 clients, daemons that wait for a processor", 64, 5000, "-w put"),
+    Load("large", "`put`, ten replicas, 32 clients", 32, 2000, "-w put", 10),
 ]
 FLUSHES = "flushes"     # the name of the one row that is timed
 ROLES = "roles"         # the name of the rows that run without and with a role
@@ -161,6 +165,10 @@ def page(loads: list[Load], kernel: dict[str, Result], user: dict[str, Result],
     def cells(load: Load, field: str, digits: int) -> list[str]:
         return [f"{getattr(x[load.name], field):.{digits}f}" for x in (kernel, user)]
 
+    def compared(load: Load, field: str) -> list[str]:
+        ours, theirs = (getattr(x[load.name], field) for x in (kernel, user))
+        return [*cells(load, field, 1), f"{ours / theirs:.2f}"]
+
     def by_kind(wanted: Callable[[Load], bool], **forms: str) -> list[list[str]]:
         def cell(value: Optional[float], form: str) -> str:
             return "" if value is None else format(value, form)
@@ -171,12 +179,15 @@ def page(loads: list[Load], kernel: dict[str, Result], user: dict[str, Result],
 
     return [
         *table(["operation", *KINDS, "kernel divided by userspace"],
-               [[x.title, *cells(x, "path", 1), f"{kernel[x.name].path / user[x.name].path:.2f}"]
-                for x in loads if x.alone]),
+               [[x.title, *compared(x, "path")] for x in loads if x.alone]),
         *table(["operation", *(f"{who}, {kind}" for who in ("primary", "other replica")
                                for kind in KINDS)],
                [[x.title, *cells(x, "primary", 0), *cells(x, "backup", 0)]
-                for x in loads if not x.shares_messages]),
+                for x in loads if x.alone]),
+        *table(["load", *(title for who in ("primary", "other replica")
+                          for title in (*(f"{who}, {kind}" for kind in KINDS), "ratio"))],
+               [[x.title, *compared(x, "primary"), *compared(x, "backup")]
+                for x in loads if x.clients > 1]),
         *table(["one client", "replicas", "checkpoints, 1000 instructions",
                 "client, 1000 instructions", "wake-ups", "misses"],
                by_kind(lambda x: x.alone, thread=".0f", client=".0f", wakeups=".1f", misses=".0%")),

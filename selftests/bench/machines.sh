@@ -37,12 +37,60 @@ read_counts()
 	esac
 }
 
+# schedule OPTION...: set the scheduling policy of the daemons' event loops. Their other threads
+# keep theirs.
+schedule()
+{
+	for daemon in $daemons; do
+		/bench/chrt --reset-on-fork --pid "$@" "$daemon" || bail "chrt $*"
+	done
+}
+
+# arrange OPTION...: A softirq runs at once, but on the shared processor a daemon would wait for
+# busy clients, and then find dozens of requests. So give it priority, as if its machine were idle.
+# The row "shared" does without that. In the row "bursts" the primary of either kind gets its
+# datagrams every 4 ms, as if its machine were saturated.
+arrange()
+{
+	case $row:$clients:$* in
+	shared:*) schedule --other 0 ;;
+	*--depth*) schedule --fifo 1 ;;
+	*:1:*) schedule --other 0 ;;
+	*) schedule --fifo 1 ;;
+	esac
+	case $row in bursts) slot=4ms ;; *) slot=0 ;; esac
+	in_ns b tc qdisc change dev v0 root netem delay 1ms limit 100000 slot $slot $slot ||
+		bail "netem has no slots"
+}
+
+events() { wc -l <"$T/watcher.log"; }
+has_events() { [ "$(events)" -ge "$1" ]; }
+sees_a_put() { bench 1 1 -w put --key-space 1 && has_events 1; }
+
+# The watcher has a machine of its own, so that the meter takes none of its polls for an operation.
+start_watcher()
+{
+	{ add_host s && delay_towards s; } || bail "no host for the watcher"
+	background watcher ip netns exec "${NS}s" pbft-kv -c "$CONF" -k "$KEYS/client-163.key" \
+		watch --prefix bench-
+	watcher=$PID
+	wait_until sees_a_put || bail "the watch does not begin: $(cat "$T/watcher.log")"
+}
+
+end_watcher()
+{
+	wait_until has_events "$operations" || bail "the watch has seen only $(events) puts"
+	end "$watcher"
+}
+
 # measure NAME CLIENTS OPERATIONS OPTION...: leave out the clients' first and last operations. The
 # meter counts messages, so measure the whole run of a client that puts several into one.
 measure()
 {
 	row=$1 clients=$2 operations=$3
 	shift 3
+	arrange "$@"
+	[ "$row" != watched ] || start_watcher
 	margin=$((8 + 4 * clients)) before=$(read_counts)
 	case $* in
 	*--depth*)
@@ -55,6 +103,7 @@ measure()
 		;;
 	esac
 	say "machines $row $clients $before $(read_counts) $(cat $METER)"
+	[ "$row" != watched ] || end_watcher
 }
 
 # Reads begin at fixed times, because a client that waits for each would send few during a stall.
@@ -76,6 +125,7 @@ time_reads_beside_writers()
 	end "$writers"
 }
 
+daemons=$TEST_PIDS
 insmod /bench/pbft_meter.ko || bail "pbft_meter.ko cannot be loaded"
 each await_vote
 if [ -n "$ROLES" ]; then

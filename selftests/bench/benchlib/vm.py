@@ -54,7 +54,7 @@ class Guest:
         args += ["--file", f"{floor_module()}:/bench/pbft_floor.ko"] if "floors" in plan else []
         if plan == "machines":
             args += ["--file", floor_module().replace("pbft_floor", "pbft_meter") +
-                     ":/bench/pbft_meter.ko"]
+                     ":/bench/pbft_meter.ko", "--file", "/usr/bin/chrt:/bench/chrt"]
         args += ["--icount"] if icount else []
         args += [word for path in files for word in ("--file", f"{path}:{path}")]
         args += ["--disk", "4096" if disk else "0", "--"]
