@@ -102,6 +102,8 @@ int pbft_nodes_add(struct pbft_nodes *nodes, struct pbft_peer *peer)
 	if (err)
 		return err == -EBUSY ? -EEXIST : err;
 	nodes->n_clients++;
+	if (!nodes->shortcut[peer->id % PBFT_CLIENT_SHORTCUTS])
+		nodes->shortcut[peer->id % PBFT_CLIENT_SHORTCUTS] = peer;
 	return 0;
 }
 
@@ -137,9 +139,12 @@ void pbft_nodes_reset_routes(struct pbft_nodes *nodes)
 
 struct pbft_peer *pbft_peer_find(const struct pbft_nodes *nodes, u32 id)
 {
+	struct pbft_peer *peer;
+
 	if (id < nodes->n)
 		return nodes->replica[id];
-	return xa_load((struct xarray *)&nodes->clients, id);
+	peer = nodes->shortcut[id % PBFT_CLIENT_SHORTCUTS];
+	return peer && peer->id == id ? peer : xa_load((struct xarray *)&nodes->clients, id);
 }
 
 struct pbft_peer *pbft_peer_of_sender(const struct pbft_nodes *nodes, u32 id)

@@ -103,11 +103,20 @@ struct pbft_peer {
 	struct pbft_peer_stats stats;
 };
 
+#define PBFT_CLIENT_SHORTCUTS	256
+
 struct pbft_nodes {
 	u32 n;
 	u32 n_clients;
 	struct pbft_peer *replica[PBFT_N_MAX];	/* NULL at our own id */
 	struct xarray clients;
+	/*
+	 * For each remainder of an id, the first client that was added with it. The daemons' ids
+	 * are so high that @clients has six levels, and each operation looks its client up often.
+	 * No client ever leaves a table, because a change builds a new one. So these pointers need
+	 * no references of their own.
+	 */
+	struct pbft_peer *shortcut[PBFT_CLIENT_SHORTCUTS];
 };
 
 /* Allocate a peer without keys or address. May sleep. Return NULL if out of memory. */

@@ -4,9 +4,12 @@
  * receiver wakes only once. This helps a client with several outstanding requests, and clients that
  * share a socket. It can reorder replies, which clients must tolerate anyway.
  */
+#include <linux/hash.h>
 #include "replies.h"
 #include "send.h"
 #include "xmit.h"
+
+#define PORT_BITS	9
 
 /* Return the client that @tx is for, if it is a reply that may share a GSO packet; else NULL. */
 static struct pbft_peer *reply_peer(const struct pbft_nodes *nodes, const struct pbft_tx *tx)
@@ -56,19 +59,42 @@ static u64 joinable_set(const struct pbft_tx *tx, struct pbft_peer * const *peer
 	return set;
 }
 
+/*
+ * Return a bitmap of the replies that may have the port of an earlier one. Only those can join a
+ * packet, so clients with a socket each are not all compared with each other.
+ */
+static u64 repeated_ports(struct pbft_peer * const *peer, u32 count)
+{
+	DECLARE_BITMAP(seen, 1 << PORT_BITS) = {};
+	u64 repeated = 0;
+
+	for (u32 i = 0; i < count; i++) {
+		u16 port;
+
+		if (!peer[i])
+			continue;
+		/* If the port changes meanwhile, the reply merely leaves in a packet of its own. */
+		port = ntohs(data_race(peer[i]->path.remote.in.sin_port));
+		if (__test_and_set_bit(hash_32(port, PORT_BITS), seen))
+			repeated |= BIT_ULL(i);
+	}
+	return repeated;
+}
+
 /* Not inlined, so that the caller avoids this large stack frame when it sends only one message. */
 static noinline void transmit_joined(struct pbft_instance *inst, struct socket *sock,
 				     const struct pbft_nodes *nodes, const struct pbft_tx *tx,
 				     u32 count)
 {
 	struct pbft_peer *peer[PBFT_TX_LIST_MAX];
-	u64 left, set;
+	u64 left, set, repeated;
 	u32 i;
 
 	for (i = 0; i < count; i++)
 		peer[i] = reply_peer(nodes, &tx[i]);
+	repeated = repeated_ports(peer, count);
 	for (left = GENMASK_ULL(count - 1, 0); left; left &= ~set) {
-		set = joinable_set(tx, peer, left);
+		set = joinable_set(tx, peer, (left & -left) | (left & repeated));
 		if (set & (set - 1))
 			pbft_transmit_replies(inst, sock, nodes, tx, peer, set);
 		else
