@@ -25,6 +25,8 @@ struct pbft_answer {
 	 */
 	struct pbft_tags tags;
 	struct pbft_entries entries;
+	/* Where a READ's answer waits for pbft_answer_cache(). NULL: cache it at once. */
+	struct pbft_cache_deferred *deferred;
 };
 
 /*
@@ -48,5 +50,10 @@ bool pbft_answer_follows_lost(const struct pbft_daemon *d, u8 cmd, u64 seq);
  * be empty, and the caller must drain it afterwards.
  */
 u32 pbft_answer_take(struct pbft_instance *inst);
+/*
+ * Cache the last answer from the ring, if pbft_ring_uncached() has one. pbft_answer_take() leaves
+ * that to its caller, so that a READ's reply can leave first. The lock may be released in between.
+ */
+void pbft_answer_cache(struct pbft_instance *inst);
 
 #endif /* PBFT_DAEMON_ANSWER_H */

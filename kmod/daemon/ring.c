@@ -155,6 +155,11 @@ int pbft_ring_answer_get(struct pbft_ring *ring, struct pbft_ring_answer **copy)
 	return len;
 }
 
+struct pbft_cache_deferred *pbft_ring_uncached(const struct pbft_ring *ring)
+{
+	return ring && ring->copy && ring->copy->deferred.pending ? &ring->copy->deferred : NULL;
+}
+
 /* ---- waking the daemon ---------------------------------------------------- */
 
 static void doorbell_work(struct work_struct *work)
@@ -275,7 +280,7 @@ static int attach(struct pbft_ring *ring, const struct pbft_nl_ring *nl, struct 
 	if (!info->attrs[PBFT_A_ANSWER_RING])
 		return 0;
 	ring->answers = (void *)(ring->shared->messages + ring->size);
-	ring->copy = kvmalloc(sizeof(*ring->copy), GFP_KERNEL_ACCOUNT);
+	ring->copy = kvzalloc(sizeof(*ring->copy), GFP_KERNEL_ACCOUNT);
 	return ring->copy ? 0 : no_memory(info);
 }
 

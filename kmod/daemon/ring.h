@@ -7,7 +7,7 @@
 #define PBFT_DAEMON_RING_H
 
 #include <linux/pbft.h>
-#include "core/core.h"
+#include "shared/read_cache.h"
 
 struct genl_info;
 struct pbft_ring;
@@ -15,6 +15,8 @@ struct sk_buff;
 
 /* The module's copy of one answer, and space to decode it. */
 struct pbft_ring_answer {
+	/* This points into the other fields, so it is kept with them and ends with the ring. */
+	struct pbft_cache_deferred deferred;
 	struct pbft_result results[PBFT_BATCH_MAX];
 	u8 bytes[PBFT_RING_MESSAGE_MAX];
 };
@@ -58,6 +60,8 @@ bool pbft_ring_finish_wait(struct pbft_ring *ring);
 bool pbft_ring_has_answers(const struct pbft_ring *ring);
 /* Copy the daemon's oldest answer to *@copy. Return its length, 0 if there is none, or -EBADMSG. */
 int pbft_ring_answer_get(struct pbft_ring *ring, struct pbft_ring_answer **copy);
+/* Return the READ's answer in that copy if it is not cached yet, or NULL. @ring may be NULL. */
+struct pbft_cache_deferred *pbft_ring_uncached(const struct pbft_ring *ring);
 /* Free the ring space of the daemon's oldest answer, which has @len bytes. */
 void pbft_ring_answer_pop(struct pbft_ring *ring, u32 len);
 

@@ -350,6 +350,29 @@ void pbft_cache_fill(struct pbft_cache *c, u64 seq, const struct pbft_entries *e
 	}
 }
 
+void pbft_cache_defer(const struct pbft_cache *c, struct pbft_cache_deferred *d)
+{
+	d->pending = c && (d->tags.tag || d->entries.len);
+	d->tick = c ? c->tick : 0;
+}
+
+/*
+ * A new entry counts as valid at the current tick, so it would survive an invalidation that has
+ * come after its answer. The batch number does not show that: a recovery keeps it, and so does a
+ * batch that is executed again after an undo.
+ */
+void pbft_cache_complete(struct pbft_cache *c, struct pbft_cache_deferred *d)
+{
+	const bool valid = d->pending && d->tick == c->tick;
+
+	d->pending = false;
+	if (!valid)
+		return;
+	if (d->tags.tag)
+		pbft_cache_insert(c, &d->read, &d->ans, &d->tags);
+	pbft_cache_fill(c, d->ans.seq, &d->entries);
+}
+
 /* ---- lookup --------------------------------------------------------------- */
 
 /* Copy the current stamp into the result of @e. Return false if there is none. */

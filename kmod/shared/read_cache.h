@@ -37,6 +37,16 @@ struct pbft_cache_hints {
 	struct pbft_entries entries;
 };
 
+/* The answer to a READ, which is to be cached after its reply has left. It owns no memory. */
+struct pbft_cache_deferred {
+	struct pbft_read read;
+	struct pbft_read_answer ans;
+	struct pbft_tags tags;		/* all zero: cache only @entries */
+	struct pbft_entries entries;
+	bool pending;
+	u64 tick;			/* the cache's logical clock when the answer came */
+};
+
 struct pbft_cache;
 
 /*
@@ -67,6 +77,10 @@ void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
  * Do nothing if the cache is at a different batch.
  */
 void pbft_cache_fill(struct pbft_cache *c, u64 seq, const struct pbft_entries *entries);
+/* Mark @d as pending, if it has anything to cache. Its answer must be valid now. */
+void pbft_cache_defer(const struct pbft_cache *c, struct pbft_cache_deferred *d);
+/* Cache @d if it is pending, unless anything has been invalidated since pbft_cache_defer(). */
+void pbft_cache_complete(struct pbft_cache *c, struct pbft_cache_deferred *d);
 /*
  * Look up the cached answer to @read, which may contain several operations. *@ans is valid until
  * the next call.

@@ -11,6 +11,7 @@
 #include "core/base/pace.h"
 #include "daemon/answer.h"
 #include "daemon/deliver.h"
+#include "daemon/ring.h"
 #include "event/events.h"
 #include "tx/backlog.h"
 #include "tx/gso.h"
@@ -243,7 +244,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 	struct pbft_delivery delivery;
 	struct send_list sends;
 	u32 answered = 0, len = 0;
-	bool deliver = false, later = false;
+	bool deliver = false, later = false, uncached = false;
 
 	sends_init(&sends);
 	if (inst->core) {
@@ -252,6 +253,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 			answered += len;
 			len = answered < ANSWER_BYTES ? pbft_answer_take(inst) : 0;
 		} while (len);
+		uncached = answered && pbft_ring_uncached(inst->daemon.ring);
 		pbft_disk_kick(inst);
 		pbft_vote_marks_get(inst->core, &inst->vote_marks);
 		pbft_gso_schedule(inst);
@@ -272,6 +274,11 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 	send_all(inst, &sends);
 	if (later)
 		pbft_daemon_fill_ring(inst);
+	if (uncached) {
+		spin_lock(&inst->lock);
+		pbft_answer_cache(inst);
+		spin_unlock(&inst->lock);
+	}
 	local_bh_enable();
 }
 

@@ -77,6 +77,61 @@ static void test_rules(void)
 	   "a recovery invalidates all results, and the cache then fills again");
 }
 
+/* Answer op 1 and offer op 2 at batch 1, let @between happen, and count those that get cached. */
+static int cached_after(void (*between)(void))
+{
+	const struct {
+		struct pbft_nl_entry head;
+		u32 op;
+	} offered = { { .client = 100, .op_len = sizeof(u32), .topic = { 7 }, .topics = 1 }, 2 };
+	struct pbft_cache_deferred d = {
+		.read = { .client = 100, .op = &(u32){ 1 }, .op_len = sizeof(u32) },
+		.ans = { .seq = 1, .res = &(struct pbft_result){ .data = (const u8 *)"" } },
+		.tags = { &(u16){ 7 }, 1 },
+		.entries = { (const u8 *)&offered, sizeof(offered.head) + sizeof(u32) },
+	};
+
+	new_cache();
+	pbft_cache_advance(cache, 1, &nothing);
+	pbft_cache_defer(cache, &d);
+	between();
+	pbft_cache_complete(cache, &d);
+	return d.pending ? -1 : has(100, 1) + has(100, 2);
+}
+
+static void another_read(void)
+{
+	keep(101, 4, 1, 7, 10);
+}
+
+static void recovery(void)
+{
+	pbft_cache_invalidate(cache);
+}
+
+static void same_batch_again(void)
+{
+	pbft_cache_advance(cache, 1, &nothing);
+}
+
+static void next_batch(void)
+{
+	pbft_cache_advance(cache, 2, &(struct pbft_tags){ &(u16){ 7 }, 1 });
+}
+
+static void test_deferred(void)
+{
+	struct pbft_cache_deferred d = { .tags = { &(u16){ 7 }, 1 } };
+
+	ok(cached_after(another_read) == 2, "an answer and its entries are cached after the reply");
+	ok(!cached_after(recovery), "they are not if a recovery comes between reply and caching");
+	ok(!cached_after(same_batch_again), "nor if their batch is undone and replaced");
+	ok(!cached_after(next_batch), "nor if the next batch changes their key");
+	pbft_cache_defer(NULL, &d);
+	ok(!d.pending, "without a cache, nothing is left to do after the reply");
+	pbft_cache_complete(NULL, &d);
+}
+
 static void test_room(void)
 {
 	const u32 most = PBFT_CACHE_ENTRY_MAX - sizeof(u32), count = 2 * PBFT_CACHE_BYTES / most;
@@ -584,6 +639,7 @@ int main(void)
 	srand48(seed);
 	test_begin();
 	test_rules();
+	test_deferred();
 	test_room();
 	test_entries();
 	test_stamp();
