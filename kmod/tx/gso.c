@@ -69,12 +69,14 @@ struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out 
  * Should the core now propose the requests that it has collected since pbft_burst_begin()? Not
  * while the journal is behind, or while the daemon executes batches that clients wait for, because
  * a new batch would only queue behind that work. This check runs again when the daemon or the
- * journal has caught up.
+ * journal has caught up. But one batch stays in flight, because the other replicas can answer the
+ * clients while our daemon stalls.
  */
 bool pbft_burst_is_over(struct pbft_instance *inst)
 {
 	return inst->core && pbft_burst_waits(inst->core) && pbft_disk_ready(inst) &&
-	       !(inst->daemon.unanswered && pbft_app_awaited(inst->core));
+	       !(inst->daemon.unanswered && pbft_app_awaited(inst->core) &&
+		 pbft_batch_in_flight(inst->core));
 }
 
 void pbft_gso_schedule(struct pbft_instance *inst)

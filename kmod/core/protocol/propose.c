@@ -67,6 +67,11 @@ static u64 in_flight(const struct pbft_core *c)
 	return c->next_seq - 1 > done ? c->next_seq - 1 - done : 0;
 }
 
+bool pbft_batch_in_flight(const struct pbft_core *c)
+{
+	return in_flight(c);
+}
+
 /*
  * Return the bytes that request @p takes in a batch that carries it in full (inline). A BATCH
  * message always carries its requests in full.
@@ -276,6 +281,11 @@ static bool enough_wait(const struct pbft_core *c)
 	return false;
 }
 
+static bool is_loaded(const struct pbft_core *c)
+{
+	return c->next_seq < c->loaded_until;
+}
+
 /*
  * Should the waiting requests be left for a later, larger batch? Only under load, and only while a
  * batch is in flight, whose commit ends the wait. On a slow link the commit is far off, so the wait
@@ -283,7 +293,7 @@ static bool enough_wait(const struct pbft_core *c)
  */
 static bool gathers(const struct pbft_core *c)
 {
-	return c->next_seq < c->loaded_until && in_flight(c) &&
+	return is_loaded(c) && in_flight(c) &&
 	       pbft_within(c, c->last_pp, GATHER_TIME) && !enough_wait(c);
 }
 
@@ -301,7 +311,7 @@ static bool pads(const struct pbft_core *c)
  * Propose while fewer batches are in flight than the pipeline allows. Requests that arrive
  * meanwhile accumulate, so batches grow with the load and no timer is needed. If a batch is in
  * flight and the host has more input ready (pbft_burst_begin()), we also wait until that input is
- * processed.
+ * processed. Under load we always do, or a burst's first request would get a batch of its own.
  */
 void pbft_propose(struct pbft_core *c)
 {
@@ -309,7 +319,7 @@ void pbft_propose(struct pbft_core *c)
 		rotate_proposer(c);
 	while (may_propose(c) && in_flight(c) < c->cfg.pipeline) {
 		if (!list_empty(&c->schedule.ready) && pbft_schedule_next(c)) {
-			c->burst_waits = c->burst && in_flight(c);
+			c->burst_waits = c->burst && (in_flight(c) || is_loaded(c));
 			if (c->burst_waits || gathers(c) ||
 			    pbft_within(c, c->last_pp, pbft_batch_gap(c)) || !propose_one(c))
 				break;

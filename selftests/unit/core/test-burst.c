@@ -90,11 +90,24 @@ static void test_gathering(void)
 	peers_stop(&p);
 }
 
+static void test_burst_under_load(void)
+{
+	start_under_load();
+	commit(1);
+	commit(2);
+	pbft_burst_begin(p.core);
+	requests(6, 8);
+	ok(!p.sent[PBFT_PRE_PREPARE] && batches_at_end() == 1 && !pbft_burst_waits(p.core),
+	   "under load, the first request of a burst shares the batch of the others");
+	peers_stop(&p);
+}
+
 int main(void)
 {
 	peers_window = 8;
 	peers_pipeline = 8;
 	test_burst();
 	test_gathering();
+	test_burst_under_load();
 	return done_testing();
 }
