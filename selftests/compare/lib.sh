@@ -15,8 +15,12 @@ mock() { printf '#!/bin/sh\n%s\n' "$2" >"mocks/$1" && chmod +x "mocks/$1"; }
 mock lsmod :
 mock modprobe "[ ! -e '$dir/no-module.'\$MACHINE ]"
 mock pbftctl "[ \$1 != show ] && exec '$bin/pbftctl' \"\$@\""
-mock pbftd "[ \$1 != -i ] || { shift 2; set -- --userspace \"\$@\"; }
+mock pbftd "echo \"\$*\" >>'$dir/arguments'
+[ \$1 != -i ] || { shift 2; set -- --userspace \"\$@\"; }
+for word; do shift; [ \"\$word\" != --spin ] || word=--busy-poll; set -- \"\$@\" \"\$word\"; done
 echo \$\$ >>'$dir/daemons'; exec '$bin/pbftd' \"\$@\""
+mock pbft-bench "echo \"\$*\" >>'$dir/arguments'
+echo \$\$ >>'$dir/daemons'; exec '$bin/pbft-bench' \"\$@\""
 # shellcheck disable=SC2034 # for the tests
 machine_path=$dir/mocks:$bin:$PATH
 

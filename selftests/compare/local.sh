@@ -10,7 +10,6 @@
 
 cat >via <<END
 #!/bin/sh
-unset SSH_CONNECTION
 export MACHINE=\$1 PATH='$machine_path'
 echo \$\$ >via.\$1
 case \$1 in
@@ -22,6 +21,8 @@ echo 'Welcome!'
 cat | { sh; kill 0; }
 END
 chmod +x via
+# The user's own login, which is no machine's address.
+export SSH_CONNECTION='127.0.0.9 40000 127.0.0.9 22'
 four='--via ./via a=127.0.0.1 b=127.0.0.2 c=127.0.0.3 me@127.0.0.4'
 
 # ---- arguments
@@ -38,6 +39,9 @@ refuses "not a machine's name" 'e;id'
 refuses "not a machine's name" --client=-oProxyCommand
 refuses 'without a port' e=127.0.0.5:7
 refuses 'from 1 to 1000' --rounds 0
+refuses 'from 1 to 1000;' --r 0
+refuses 'from 1 to 10000000' --rate 0
+refuses 'from 0 to 1000000' --spin 1s
 refuses 'from 1 to 256' --clients 1,,2
 refuses 'not a time' --seconds nan
 refuses 'not a size' --journal-size 1e999
@@ -82,20 +86,30 @@ check "and leaves nothing" nothing_left
 check "compares, with the clients on a machine of their own" exits 0 'clusters are removed' \
 	compare $four --client e --rounds 2 --clients 1,65 --workloads put,miss --plot plot.svg
 check_is "the kinds take turns, also at going first" \
-	"$(sed -n 's/.*run .* of 16: .*, \(.\).*/\1/p' err | tr -d '\n')" kukukukuukukukuk
-check_is "each load has four figures, with ranges" \
-	"$(grep -Ec '^  (put|get of a new key), (1|65) clients?( +[0-9.]+ \([0-9.-]+\)){2}' out)" 16
+	"$(sed -n 's/.*run .* of 24: .*, \(.\).*/\1/p' err | tr -d '\n')" kukukukukukuukukukukukuk
+check_is "each load has three figures, with ranges" \
+	"$(grep -Ec '^  (put|get of a new key), (1|65) clients?( +[0-9.]+ \([0-9.-]+\)){2}' out)" 12
+check_is "each workload has its processor time at one rate" \
+	"$(grep -Ec '^  (put|get of a new key), [0-9]+ a second( +[0-9.]+ \([0-9.-]+\)){2}' out)" 2
+check "several processes share the clients" grep -q -e '--clients 1[0-9][2-9]-165 ' arguments
+check_is "neither kind polls" \
+	"$(grep -e '^-i.*--spin 0 ' -e '^--userspace.*--busy-poll 0 ' arguments | tail -n 8 | cut -c 2 |
+		sort | tr -d '\n')" ----iiii
+check "and the report says so" grep -q 'both kinds sleep without polling' out
 check_is "each machine has its round trip and flush" "$(grep -Ec '^  [abc] +[0-9.]*[1-9]' out)" 6
 check "the shared kernel is pointed out" grep -q 'share a kernel' out
 check_is "the plot has two curves for each load" "$(grep -c 'stroke-width="2"' plot.svg)" 8
 check "nothing is left" nothing_left
 check "a plot that cannot be written has status 4" exits 4 'cannot write /dev/full' \
-	compare $four --plot /dev/full
+	compare $four --plot /dev/full --spin 7 --rate 123
+check_is "--spin reaches both kinds" "$(grep -Ec -e '--(spin|busy-poll) 7 ' arguments)" 8
+check "and is printed" grep -q 'both kinds poll for up to 7 us' out
+check_is "--rate reaches both kinds" "$(grep -c -e '--rate 123.000' arguments)" 2
 check "and the tables are printed all the same" grep -q '^median latency' out
 check "the clients' machine is not in the processor time" grep -q 'mean of a, b, c\.$' out
 
 # ---- other ends
-begin $four
+begin $four --clients 2
 check "--clean succeeds beside a comparison" "$bin/pbft-compare" $four --dir "$disk" --clean
 check_is "and leaves its files alone" "$(find "$disk" -name kernel.pid | wc -l)" 4
 kill -INT "$pid"

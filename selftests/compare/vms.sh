@@ -47,8 +47,8 @@ check_is "and the checks have changed nothing" "$(state r0 r1 r2 r3)" "$before"
 (become --ops 40 --plot "$out/plot.svg")
 ok $? "the comparison succeeds" "$out/err"
 diag "$(cat "$out/out")"
-check_is "each load has four figures and their ratios" \
-	"$(grep -Ec ', 2 clients( +[0-9.]+){2} +[0-9.-]+$' "$out/out")" 12
+check_is "each workload has four figures and their ratios" \
+	"$(grep -Ec ', (2 clients|[0-9]+ a second)( +[0-9.]+){2} +[0-9.-]+ +-$' "$out/out")" 12
 check_is "and two curves" "$(grep -c 'stroke-width="2"' "$out/plot.svg")" 6
 check_is "the machines are as before" "$(state r0 r1 r2 r3)" "$before"
 

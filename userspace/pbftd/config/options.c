@@ -164,7 +164,8 @@ static const char *conflict(const struct options *o, bool journal_option)
 		return "with -i NAME, the configuration, keys and journal are in the kernel: see pbftctl, or give both the cluster file (-c) and the key (-k)";
 	if (o->instance && (u->busy_poll || u->generation || o->status || o->control))
 		return "--busy-poll, --generation, --status and --control need --userspace: with -i NAME, the socket, keys and status are in the kernel; see pbftctl";
-	if (o->userspace && (o->link.no_ring || o->link.spin != PBFT_SPIN_DEFAULT))
+	/* Either kind accepts the other's option with the value 0, which asks for no polling. */
+	if (o->userspace && (o->link.no_ring || (o->link.spin && o->link.spin != PBFT_SPIN_DEFAULT)))
 		return "--no-ring and --spin are for an instance in the kernel: see --busy-poll";
 	if (o->userspace && o->link.no_cache)
 		return "--no-cache is for an instance in the kernel: a userspace replica has no cache";

@@ -21,7 +21,7 @@ reply() { printf '%s %s %s %s' "$mark" "$1" "$2" "$mark"; }
 
 identify()
 {
-	printf '%s\n' "$boot" "$instance" "$connection" "$(uname -r)"
+	printf '%s\n' "$boot" "$instance" "$connection" "$(uname -r)" "$(nproc)"
 	if [ -d /var/lib/pbft ]; then echo /var/lib/pbft; else echo /var/lib; fi
 }
 
@@ -109,6 +109,22 @@ make_keys()
 		pbftctl genkey "client-$id.key" && key=$(pbftctl pubkey "client-$id.key") || return
 		echo "client $id $key"
 	done
+}
+
+# benches COMMAND...: run these at once, and print their results as a JSON list
+benches()
+{
+	local i started=() status=0
+
+	for ((i = 1; i <= $#; i++)); do
+		eval "${!i}" >"bench.$i" &
+		started+=($!)
+	done
+	for i in "${started[@]}"; do wait "$i" || status=$?; done
+	printf '[%s' "$(<bench.1)"
+	for ((i = 2; i <= $#; i++)); do printf ',%s' "$(<"bench.$i")"; done
+	echo ']'
+	return $status
 }
 
 # daemon KIND COMMAND...: run a replica. Its end is a failure of whichever request is under way.

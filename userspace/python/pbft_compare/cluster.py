@@ -8,12 +8,12 @@ import shlex
 import time
 from typing import Any
 
+from .bench import FIRST_CLIENT, Demand, Outcome
 from .machines import Machines
 from .messages import Failure, progress
 from .remote import command
 
 KINDS = KERNEL, USERSPACE = "kernel", "userspace"
-FIRST_CLIENT = 101      # after that of pbftctl init
 CLIENTS_IN_CHANGE = 64
 
 
@@ -47,7 +47,9 @@ class Cluster:
         daemons = self.links.run({m.link: command(
             "pbftctl", "join", bundle, "--dir", self.kind,
             f"--name={m.instance}" if self.kind == KERNEL else "--userspace") for m in replicas})
-        self.links.run({m.link: command("daemon", self.kind, *shlex.split(daemon),
+        # By default only a kernel replica's daemon would poll before it sleeps.
+        polling = "--spin" if self.kind == KERNEL else "--busy-poll", self.options.spin
+        self.links.run({m.link: command("daemon", self.kind, *shlex.split(daemon), *polling,
                                         "--journal-size", self.options.journal_size)
                         for m, daemon in zip(replicas, daemons)})
 
@@ -76,12 +78,14 @@ class Cluster:
             self._admin("pbftctl", "sign", "change", *self.conf, "-k", f"{self.dir}/admin.key")
             self._admin("pbftctl", "submit", "change", *self.login)
 
-    def bench(self, clients: int, options: str, seconds: float = 0) -> Any:
-        """Return the results of pbft-bench. A warm-up's operations would be missing from them."""
-        return json.loads(self.links.run({self.machines.client.link: command(
-            "pbft-bench", *self.conf, "--keys", ".", "--clients",
-            f"{FIRST_CLIENT}-{FIRST_CLIENT + clients - 1}", "--timeout", self.options.timeout,
-            "--warmup", 0, "--json", "-", *options.split())}, seconds)[0])
+    def bench(self, demand: Demand) -> Outcome:
+        """Run pbft-bench. A warm-up's operations would be missing from its results."""
+        commands = [command("pbft-bench", *self.conf, "--keys", ".", "--timeout",
+                            self.options.timeout, "--warmup", 0, "--json", "-", *options)
+                    for options in demand.split(self.machines.processes)]
+        return Outcome(json.loads(self.links.run(
+            {self.machines.client.link: command("benches", *commands)},
+            demand.ops * self.options.timeout or demand.seconds)[0]))
 
     def health(self) -> Any:
         """Return each replica's report. Fewer replicas would give other figures, so all must vote.
@@ -115,5 +119,5 @@ def set_up(machines: Machines) -> list[Cluster]:
         cluster.wait()
         cluster.register(steps.splitlines())
         # Every client has been seen, and the key of the repeated get exists.
-        cluster.bench(clients, f"-w put --sequential --ops {4 * clients}")
+        cluster.bench(Demand(clients, "-w put --sequential", 4 * clients))
     return clusters

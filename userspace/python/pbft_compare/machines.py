@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 """The machines: what they are, whether they can take part, and their temporary directories."""
+import ipaddress
 from typing import Callable, NamedTuple
 
 from .messages import Failure, say
@@ -7,6 +8,7 @@ from .options import Options, is_address
 from .remote import Link, Links, command
 
 RESERVE = 64 << 20      # bytes of a disk that a comparison leaves free
+PROCESSES_MIN, PROCESSES_MAX = 2, 8     # of pbft-bench; between these, one for each processor
 
 
 class Machine(NamedTuple):
@@ -15,6 +17,7 @@ class Machine(NamedTuple):
     boot: str       # the same on machines that share a kernel
     instance: str   # a name for its kernel replica
     linux: str
+    processors: int
     parent: str     # of its temporary directory
 
 
@@ -22,6 +25,17 @@ def free_bytes(disk: str) -> int:
     """Read the answer to the request "disk"."""
     blocks, size = disk.split()[-2:]
     return int(blocks) * int(size)
+
+
+def host_name(link: Link) -> str:
+    return link.name.rpartition("@")[2]
+
+
+def is_loopback(address: str) -> bool:
+    try:
+        return ipaddress.ip_address(address).is_loopback
+    except ValueError:
+        return address == "localhost"
 
 
 class Machines:
@@ -32,12 +46,25 @@ class Machines:
         self._problems = links.connect({x: options.reach(x) for x in [*given, options.client]})
         self.all = []
         for link, answer in zip(links.all, links.each(links.all, "identify")):
-            boot, instance, connection, linux, parent = answer.splitlines()
+            boot, instance, connection, linux, processors, parent = answer.splitlines()
             # SSH_CONNECTION has the machine's own address, also behind an alias or a cloud's NAT.
             reached = "".join(connection.split()[2:3]).removeprefix("::ffff:")
-            address = given.get(link.name) or reached or link.name.rpartition("@")[2]
-            self.all.append(Machine(link, address, boot, instance, linux, options.dir or parent))
+            address = given.get(link.name) or reached or host_name(link)
+            self.all.append(Machine(link, address, boot, instance, linux, int(processors),
+                                    options.dir or parent))
         self.replicas = [m for m in self.all if m.link.name in given]
+        # ssh reaches the machine on which we run at a loopback address, such as Debian's 127.0.1.1.
+        if self._has_network():
+            self.replicas = [m._replace(address=given[m.link.name] or host_name(m.link))
+                             if is_loopback(m.address) else m for m in self.replicas]
+
+    def _has_network(self) -> bool:
+        return not all(is_loopback(m.address) for m in self.replicas)
+
+    @property
+    def processes(self) -> int:
+        """The most processes that run clients."""
+        return min(max(self.client.processors, PROCESSES_MIN), PROCESSES_MAX)
 
     @property
     def client(self) -> Machine:
@@ -70,6 +97,8 @@ class Machines:
         for m in self.replicas:
             if not is_address(m.address):
                 problem = "is no address that a replica can have"
+            elif is_loopback(m.address) and self._has_network():
+                problem = "is a loopback address, which the other machines cannot reach"
             elif owners.setdefault(m.address, m.link.name) != m.link.name:
                 problem = f"is also the address of {owners[m.address]}"
             else:

@@ -32,9 +32,12 @@ ADDRESS is where the others reach it; default: where ssh has reached it, else it
       --plot FILE          draw the distributions of the latencies, as SVG
       --workloads LIST     any of put, get and miss; default put,get,miss
       --clients LIST       numbers of concurrent clients; default 1,8,64
-      --rounds N           run each load this often on each cluster; default 5
+      --rounds N           run each load this often on each cluster; default 8
   -s, --seconds S          length of each run; default 2
   -n, --ops N              run this many operations instead
+      --rate N             compare processor time at N operations a second; default:
+                           half of the slower kind's throughput
+      --spin USEC          both kinds' daemons poll this long before they sleep; default 0
       --port PORT          use this port and the next, for UDP and TCP; default 7100
       --dir DIR            keep the files below DIR on each machine; default:
                            /var/lib/pbft if it exists, else /var/lib
@@ -65,6 +68,8 @@ class Options(argparse.Namespace):
     rounds: int
     seconds: float
     ops: Optional[int]
+    rate: Optional[int]
+    spin: int
     port: int
     dir: Optional[str]
     journal_size: int
@@ -183,9 +188,11 @@ def parse(version: str) -> Options:
     add("--workloads", type=workloads, default=list(WORKLOADS))
     add("--clients", default="1,8,64",
         type=lambda text: sorted(set(map(number(1, CLIENTS_MAX), text.split(",")))))
-    add("--rounds", type=number(1, 1000), default=5)
+    add("--rounds", "--r", type=number(1, 1000), default=8)     # --r does not abbreviate --rate
     add("-s", "--seconds", type=duration, default=2)
     add("-n", "--ops", type=number(1, 10**9))
+    add("--rate", type=number(1, 10**7))
+    add("--spin", type=number(0, 10**6), default=0)
     add("--port", type=number(1, 65534), default=7100)
     add("--dir", type=directory)
     add("--journal-size", type=size, default="256M")

@@ -61,11 +61,13 @@ class Link:
         self.lost = ""                      # why no further reply will come
         self.changed = False                # the machine has been asked to make a directory
         self.heard = time.monotonic()
+        # The user's own login says nothing about where this connection arrives.
+        env = {key: value for key, value in os.environ.items() if key != "SSH_CONNECTION"}
         try:
             # The new session keeps Ctrl-C from the connection, which the removal reports through.
             self.process = subprocess.Popen([*via, "sh"], stdin=subprocess.PIPE, bufsize=0,
                                             stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                            start_new_session=True)
+                                            start_new_session=True, env=env)
         except OSError as e:
             raise Failure(f"cannot run {via[0]}: {e.strerror}") from e
         assert self.process.stdin and self.process.stdout and self.process.stderr

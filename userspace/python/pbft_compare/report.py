@@ -4,11 +4,13 @@ import textwrap
 from statistics import median
 
 from .cluster import KERNEL, KINDS, USERSPACE
+from .difference import CHANCE, MARGIN, direction
 from .messages import printable
-from .results import Results
+from .results import Load, Results
 
 FIGURES = {"median": "median latency, us", "p99": "99th percentile, us",
-           "throughput": "operations a second", "processor": "processor us an operation"}
+           "throughput": "operations a second"}
+Table = dict[Load, dict[str, list[float]]]
 
 
 def spread(values: list[float], digits: int) -> str:
@@ -22,9 +24,20 @@ def figure(values: list[float]) -> str:
     return spread(values, 1 if median(values) < 100 else 0)
 
 
-def ratio(kernel: list[float], user: list[float]) -> str:
-    """Compare the runs of one round, which have met the most similar conditions."""
-    return spread([k / u for k, u in zip(kernel, user)], 2) if all(kernel + user) else "-"
+def compared(kernel: list[float], user: list[float], higher_wins: bool, rows: int) -> list[str]:
+    """Return the ratio and the better kind. The runs of a round have met the same conditions."""
+    if not all(kernel + user):
+        return ["-", "-"]
+    ratios = [k / u for k, u in zip(kernel, user)]
+    side = direction(ratios, rows)
+    return [spread(ratios, 2), "-" if not side else KERNEL if (side > 0) == higher_wins else
+            USERSPACE]
+
+
+def tables(results: Results) -> dict[str, Table]:
+    of_runs = {title: {load: {kind: [getattr(x, field) for x in runs[kind]] for kind in KINDS}
+                       for load, runs in results.runs.items()} for field, title in FIGURES.items()}
+    return {**of_runs, "processor us an operation": results.processor}
 
 
 def aligned(rows: list[list[str]]) -> list[str]:
@@ -37,16 +50,21 @@ def report(results: Results) -> str:
     rows: list[list[str]] = []
     for title, machines in (("round trip from clients, us", results.round_trips),
                             ("journal flush, us", results.flushes)):
-        rows += [[], [title, *KINDS, ""]]
-        rows += [[f"  {name}", *(figure(values[kind]) for kind in KINDS), ""]
+        rows += [[], [title, *KINDS, "", ""]]
+        rows += [[f"  {name}", *(figure(values[kind]) for kind in KINDS), "", ""]
                  for name, values in machines.items()]
-    for field, title in FIGURES.items():
-        rows += [[], [title, *KINDS, "kernel/userspace"]]
-        for load, runs in results.runs.items():
-            kernel, user = ([getattr(x, field) for x in runs[kind]] for kind in (KERNEL, USERSPACE))
-            rows.append([f"  {load}", figure(kernel), figure(user), ratio(kernel, user)])
-    notes = ["A figure is the median of the rounds, with their lowest and highest. A ratio whose "
-             "range includes 1 shows no difference.", *results.notes]
+    figures = tables(results)
+    count = sum(map(len, figures.values()))
+    for title, table in figures.items():
+        rows += [[], [title, *KINDS, "kernel/userspace", "better"]]
+        for load, values in table.items():
+            kernel, user = values[KERNEL], values[USERSPACE]
+            rows.append([f"  {load}", figure(kernel), figure(user),
+                         *compared(kernel, user, title == FIGURES["throughput"], count)])
+    notes = ["A figure is the median of the rounds, with their lowest and highest. A kind is named "
+             f"as better only if the rounds show a difference of over {MARGIN - 1:.0%}. With two "
+             f"equal clusters, fewer than one report in {1 / CHANCE:.0f} names any.",
+             *results.notes]
     lines = [*results.setting, "",
              *aligned([["machine", "address", "Linux", "processors", "busy without load"],
                        *results.machines]),
