@@ -34,6 +34,8 @@ struct pbft_answer {
  * pbft_result_decode() returns the result's status.
  */
 u32 pbft_result_decode(const struct nlattr *attr, struct pbft_result *res);
+/* Add a PBFT_A_REST to the last of @count results. Return false if that is impossible. */
+bool pbft_rest_decode(const struct nlattr *attr, struct pbft_result *results, u32 count);
 void pbft_read_decode(const struct nlattr *attr, struct pbft_answer *a);
 
 /* The caller of the following functions must hold inst->lock. */

@@ -50,7 +50,7 @@ static struct sk_buff *bind_reply(struct genl_info *info,
 	if (!hdr || nla_put_u32(msg, PBFT_A_ID, inst->id) ||
 	    nla_put_u32(msg, PBFT_A_BATCH_LIMIT, pbft_batch_limit(&inst->conf.core)) ||
 	    (inst->daemon.cache && nla_put_u32(msg, PBFT_A_CACHE, PBFT_CACHE_BYTES)) ||
-	    nla_put_flag(msg, PBFT_A_COSTS) ||
+	    nla_put_flag(msg, PBFT_A_COSTS) || nla_put_u32(msg, PBFT_A_REST, 0) ||
 	    nla_put_u64_64bit(msg, PBFT_A_PROPOSED_TIME, 0, PBFT_A_PAD) ||
 	    nla_put_u32(msg, PBFT_A_PEER_MTU, pbft_peer_mtu(inst))) {
 		nlmsg_free(msg);
@@ -339,6 +339,9 @@ static int results_parse(struct genl_info *info, struct pbft_result *results,
 	int rem, err;
 
 	nlmsg_for_each_attr(attr, info->nlhdr, GENL_HDRLEN, rem) {
+		if (nla_type(attr) == PBFT_A_REST && !pbft_rest_decode(attr, results, *count))
+			return pbft_refuse(info->extack, attr, -EINVAL,
+					   "PBFT_A_REST must follow a result");
 		if (nla_type(attr) != PBFT_A_RESULT)
 			continue;
 		if (*count == PBFT_BATCH_MAX)

@@ -76,13 +76,14 @@ const struct nla_policy pbft_bind_policy[PBFT_A_AT_VOTE + 1] = {
 	[PBFT_A_AT_VOTE] = { .type = NLA_FLAG },
 };
 
-const struct nla_policy pbft_executed_policy[PBFT_A_ENTRIES + 1] = {
+const struct nla_policy pbft_executed_policy[PBFT_A_REST + 1] = {
 	[PBFT_A_ID] = { .type = NLA_U32 },
 	[PBFT_A_SEQ] = { .type = NLA_U64 },
 	[PBFT_A_RESULT] = NLA_POLICY_MIN_LEN(4),
 	[PBFT_A_ROOM] = { .type = NLA_U64 },
 	[PBFT_A_CHANGED] = { .type = NLA_BINARY, .len = 2048 },
 	[PBFT_A_ENTRIES] = { .type = NLA_BINARY, .len = 49152 },
+	[PBFT_A_REST] = { .type = NLA_U32 },
 };
 
 const struct nla_policy pbft_checkpointed_policy[PBFT_A_DIGEST + 1] = {

@@ -15,7 +15,7 @@ extern const struct nla_policy pbft_up_policy[PBFT_A_JOURNAL_MODE + 1];
 extern const struct nla_policy pbft_down_policy[PBFT_A_NAME + 1];
 extern const struct nla_policy pbft_set_key_policy[PBFT_A_KEY_ID + 1];
 extern const struct nla_policy pbft_bind_policy[PBFT_A_AT_VOTE + 1];
-extern const struct nla_policy pbft_executed_policy[PBFT_A_ENTRIES + 1];
+extern const struct nla_policy pbft_executed_policy[PBFT_A_REST + 1];
 extern const struct nla_policy pbft_checkpointed_policy[PBFT_A_DIGEST + 1];
 extern const struct nla_policy pbft_state_installed_policy[PBFT_A_DIGEST + 1];
 extern const struct nla_policy pbft_peer_send_policy[PBFT_A_PEER_MTU + 1];

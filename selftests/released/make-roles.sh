@@ -31,7 +31,8 @@ for m in 0 1 2 3; do pbftctl join cluster/127.0.0.1_2770$m.bundle --userspace --
 trap 'signal KILL 0 1 2 3' EXIT
 start --retain 1s
 until grep -qs 'version is now' log; do sleep 0.1; done
-pbftctl change -c cluster/cluster.conf allow tenant write own/ allow tenant read shared/ >next
+pbftctl change -c cluster/cluster.conf allow tenant write own/ allow tenant read shared/ \
+	share tenant 50 >next
 pbftctl sign next -c cluster/cluster.conf -k cluster/admin.key
 pbftctl submit next -c cluster/cluster.conf -k cluster/client.key
 pbftctl invite tenant --client --role tenant

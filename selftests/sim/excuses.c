@@ -18,6 +18,7 @@
 /* The primary takes up each request after @time, and fills the log as @how says. */
 #define PADS(how, time)	.fault = DRAG_INTAKE, .delay = (time), .padding = (how), .hurries = true
 /* The primary serves all but one client, as fast as it can. */
+#define RESTS		{ .cost = 30000, .share = 5 }
 #define NEGLECTS	.fault = DRAG_NEGLECT, .delay = NEVER, .hurries = true
 #define DIES(when)	.fault = DRAG_DEAD, .condition = (when)
 #define ONE_CLIENT	.keys = { DRAG_SILENT, DRAG_SILENT }
@@ -77,6 +78,13 @@ static bool expects_gaps(const struct pbft_core *c)
 static bool holds_key(const struct pbft_core *c)
 {
 	return pbft_key_may_be_held(c, pbft_client_find(c, PBFT_CLIENT_ID_MIN)->key);
+}
+
+static bool role_rests(const struct pbft_core *c)
+{
+	const struct pbft_share *share = pbft_client_find(c, PBFT_CLIENT_ID_MIN)->key->share;
+
+	return share && c->now < share->rests_until;
 }
 
 static bool sees_stall(const struct pbft_core *c)
@@ -248,6 +256,19 @@ static const struct excuse_case {
 	{ "held key: only empty batches",
 	  { .keys = { { .cost = 20000 } }, PADS(DRAG_FILL, NEVER), .condition = holds_key }, 4 * SEC },
 	{ "held key: dies", { .keys = { { .cost = 20000 } }, DIES(holds_key) }, 5 * SEC },
+
+	/* These requests earn the longest rests. Two rounds of six keys and three more batches take 7.5 s. */
+	{ "share: serves only the role's other keys",
+	  { .keys = { RESTS }, .own_keys = true, NEGLECTS, .condition = role_rests, .begins_at = 4 * SEC },
+	  9 * SEC },
+	{ "share: serves only the key's other ids", { .keys = { RESTS }, NEGLECTS, .condition = role_rests },
+	  8 * SEC },
+	{ "share: serves only other roles",
+	  { .keys = { RESTS }, .one_id = true, NEGLECTS, .condition = role_rests }, 2 * SEC },
+	{ "share: only empty batches",
+	  { .keys = { RESTS, DRAG_SILENT, DRAG_SILENT }, .one_id = true, PADS(DRAG_FILL, NEVER),
+	    .condition = role_rests }, 4 * SEC },
+	{ "share: dies", { .keys = { RESTS, DRAG_SILENT, DRAG_SILENT }, DIES(role_rests) }, 2 * SEC },
 
 	{ "flush: only empty batches",
 	  { .flush = 300 * MS, PADS(DRAG_FILL, NEVER), .condition = has_long_credit }, 4 * SEC },

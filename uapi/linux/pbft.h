@@ -296,6 +296,11 @@ enum pbft_attr {
 	PBFT_A_PROPOSED_TIME,
 	/* flag, BIND with PBFT_A_TENTATIVE: deliver a batch at the vote, before it is prepared */
 	PBFT_A_AT_VOTE,
+	/*
+	 * u32, EXECUTED, after the PBFT_A_RESULT of a client whose role has a share: see
+	 * PBFT_REST_SHARE_SHIFT. In BIND's reply it is 0, and says that the module takes it.
+	 */
+	PBFT_A_REST,
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1
@@ -470,6 +475,11 @@ struct pbft_nl_request {
  * microseconds that the request took to execute. The module schedules client keys by them.
  */
 #define PBFT_RESULT_COST_SHIFT	8
+/*
+ * The bits of PBFT_A_REST from this one on are the number of the share, from 1. The lower ones
+ * are the microseconds for which the requests of all clients with that share are to wait.
+ */
+#define PBFT_REST_SHARE_SHIFT	24
 
 struct pbft_nl_result {
 	/* 0: success; other reply statuses: Documentation/internals/wire-format.rst */

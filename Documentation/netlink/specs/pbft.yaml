@@ -914,6 +914,14 @@ attribute-sets:
         doc: >-
           With tentative, the daemon gets a batch when the replica votes for it, instead of
           when it is prepared and durable.
+      -
+        name: rest
+        type: u32
+        doc: >-
+          It follows the result of a client whose role has a share of the time. The upper 8 bits
+          are the number of that share, and the others the microseconds for which its requests
+          are to wait. In the reply to bind it is 0, and says that the module takes it.
+        multi-attr: true
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -1262,6 +1270,7 @@ operations:
             - cache
             - costs
             - proposed-time
+            - rest
     -
       name: executed
       doc: The batch at seq has been executed; one result for each request.
@@ -1273,6 +1282,7 @@ operations:
             - id
             - seq
             - result
+            - rest
             - room
             - changed
             - entries

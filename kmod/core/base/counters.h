@@ -38,5 +38,6 @@ COUNTER(reads_held, "READs that waited for committed batches to execute."),
 COUNTER(turns, "Times that this replica became the proposer within a view."),
 COUNTER(flush_waits, "PRE-PREPAREs, PREPAREs and COMMITs that waited for the journal."),
 COUNTER(slow_proposers, "Views that this replica left because the proposer was slow."),
-COUNTER(suspicions, "Times that a client key became suspected.")
+COUNTER(suspicions, "Times that a client key became suspected."),
+COUNTER(rests, "Times that a role has had to rest for its share.")
 #undef COUNTER

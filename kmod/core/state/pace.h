@@ -22,6 +22,8 @@ struct pbft_client_timing {
 	u64 seq;		/* the last committed batch then */
 	/* Once the batches in flight have committed: the round, and key->committed. */
 	bool counting;
+	bool passed_over;	/* at the last examination */
+	u32 share_round;	/* like @round, for the key's share */
 	u64 round, own;
 };
 

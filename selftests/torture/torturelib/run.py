@@ -91,8 +91,10 @@ class Run:
         actions.add_client(self.monitor, TENANT_CLIENT, f"keys/client-{TENANT_CLIENT}.key")
         client = tenant.connect()
         if "roles" in self.plan:
-            actions.change(self.monitor,
-                           lambda _: [*tenant.RULES, "assign", str(TENANT_CLIENT), "tenant"])
+            share = self.plan.random("share").choice(tenant.SHARES)
+            self.monitor.log(f"the tenant gets a share of {share} percent")
+            actions.change(self.monitor, lambda _: [
+                *tenant.RULES, "assign", str(TENANT_CLIENT), "tenant", "share", "tenant", share])
             self._add(tenant.Tenant(client, self.plan))
         if "large-deletion" in self.plan:
             self._deletion = tenant.LargeDeletion(client, self.plan)

@@ -14,6 +14,7 @@ from .plan import Plan
 from .workloads import Workload, new_token
 
 RULES = "allow tenant write zone/ allow tenant read txn/".split()
+SHARES = "2", "5", "25", "100"
 LONG, BULK = b"zone/long/", b"zone/bulk/"
 BULK_KEYS = 133 * 128   # more than a request deletes at once
 # No operation times out, so the outcome of each is known. The monitor notices a stall.

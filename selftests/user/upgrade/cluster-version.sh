@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Cluster versions 3 to 5 change results. Each begins only when no voter runs the release before
+# Cluster versions 3 to 6 change results. Each begins only when no voter runs the release before
 # it, 0.1.0c, 0.2.0 or 0.3.0, which afterwards refuses the databases and the state.
 # shellcheck source=selftests/user/lib.sh disable=SC2119,SC2317
 . "${0%/*}/../lib.sh"
@@ -87,6 +87,13 @@ seq -f "large/%g	$(printf %04000d 0)" 100 | app load -
 check_is "a list of many pages works there" "$(app range large/ --prefix | wc -l)" 100
 votes 0 1 2 3 && ! grep -q 'digest mismatch\|version is now 5' log.?
 ok $? "version 5 waits for 0.3.0, and no digest differs"
+before=$old
+build_release 0.4.0 || bail "this tree lacks release 0.4.0"
+for n in 0 1 3; do stop $n && run_with "$old" $n && votes $n; done
+for n in 0 1 2 3; do check "beside 0.4.0, machine $n gets version 5" has_version $n 5; done
+! agree allow heavy read a share heavy 5 && grep -q 'a share needs cluster version 6' err
+ok $? "a share is refused until all voters know it" err
+old=$before
 for n in 0 1 3; do stop $n && run_with "$bin" $n && votes $n; done
 for n in 0 1 2 3; do check "after the last upgrade, machine $n gets version $top_version" has_version $n; done
 

@@ -221,6 +221,10 @@ check_roles()
 	check "$1: the long keys exist, and the deleted ones do not" cmp range.expected range.now
 	check_is "$1: the large deletion is finished" "$(tenant watch own/many/ --prefix --count 1400 \
 		--rev "$(cat deleted-at)" | sort -u | grep -c "^$(cat deleted-at).delete")" 1400
+	case $1 in roles-version[345]*) ;; *)
+		"$bin/pbftctl" members -c "$client_conf" -k cluster/client.key --timeout 120 >roles
+		check "$1: the role has its share" grep -q 'share  *50 percent' roles ;;
+	esac
 	check "$1: the history stays compacted" exits 1 compacted operator get --rev 2 secret
 	check_is "$1: the role may read" "$(tenant get shared/a)" 2
 	check "$1: the role may not write there" exits 3 'permission denied' tenant put shared/a 3

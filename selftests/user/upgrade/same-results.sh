@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # Until cluster version 3 is enabled, this tree and release 0.1.0c compute the same results and
-# state digests from random logs. So do this tree and 0.2.0 until version 4, and 0.3.0 until
-# version 5. SEED=N repeats a run.
+# state digests from random logs. So do this tree and 0.2.0 until version 4, 0.3.0 until
+# version 5, and 0.4.0 until version 6. SEED=N repeats a run.
 # shellcheck source=selftests/user/lib.sh disable=SC2317
 . "${0%/*}/../lib.sh"
 
@@ -41,4 +41,8 @@ check "version 3: large deletions and a long lease" same deferred 3
 { build_release 0.3.0 && build_old; } || bail "execute-log.c cannot be built with 0.3.0"
 check "version 4: all operations, before and after a restore" same mixed 4
 check "version 4: large deletions and a long lease" same deferred 4
+
+{ build_release 0.4.0 && build_old; } || bail "execute-log.c cannot be built with 0.4.0"
+check "version 5: all operations, before and after a restore" same mixed 5
+check "version 5: large deletions and a long lease" same deferred 5
 done_testing

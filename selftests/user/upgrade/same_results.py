@@ -117,7 +117,8 @@ class Pair:
             self.votes(b"cp", ops.past())
         elif kind == 9:
             self.change(ops.choice(["allow r write k", "allow r read * assign 101 r",
-                                    "disallow r k", "assign 101 all", "assign 100 r"]))
+                                    "disallow r k", "assign 101 all", "assign 100 r",
+                                    "share r 5"]))
             self.call(b"\0pbftop\1\5" + bytes(36))
         elif kind == 10:
             self.execute([(101, op) for op in ops.upload()])

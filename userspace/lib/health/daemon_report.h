@@ -110,6 +110,16 @@ struct pbft_standby_report {
 	char release[PBFT_RELEASE_LEN];
 } __packed;
 
+/* The roles that have a share, and for how many ns the daemon has held back each one's operations. */
+struct pbft_share_reports {
+	u32 count;
+	struct pbft_share_report {
+		char role[36];
+		u32 percent;
+		u64 ordered, reads;
+	} of[PBFT_SHARES_MAX];
+};
+
 /* The reports of all members, which the local daemon sends to whoever connects to its socket. */
 struct pbft_daemon_health {
 	u32 size;		/* offset of @release */
@@ -124,6 +134,7 @@ struct pbft_daemon_health {
 	/* The releases of the standbys. A daemon of release 0.1.0 does not send this. */
 	char release[PBFT_N_MAX][PBFT_RELEASE_LEN];
 	struct pbft_daemon_extra extra[PBFT_N_MAX];
+	struct pbft_share_reports shares;	/* of this daemon; none before release 0.5.0 */
 };
 
 /*

@@ -269,6 +269,8 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 		drops |= ch->steps[i].kind == pbft_step_kind("drop");
 	if (m->version < PBFT_SINCE_ROLES && pbft_change_edits_rules(ch))
 		return pbft_refusal(why, "roles need cluster version 3, which begins once every voter is up, runs this release and has state format 2 (pbftd --migrate): see the voters' logs");
+	if (m->version < PBFT_SINCE_SHARES && pbft_change_version(ch) == PBFT_SINCE_SHARES)
+		return pbft_refusal(why, "a share needs cluster version 6, which begins once every voter is up, and runs the daemon and module of this release: see pbftctl doctor");
 	if (m->version < pbft_change_version(ch))
 		return pbft_refusal(why, "names and Retain need cluster version 4, which begins once every voter is up, runs this release and has state format 2: see pbftctl doctor");
 	if (ch->n_signed < m->now->approvals)

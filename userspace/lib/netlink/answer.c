@@ -137,11 +137,14 @@ static void put(struct writer *w, u16 type, const void *data, u32 len)
 
 static void result_put(struct writer *w, const struct pbft_result *r, u32 cost_max)
 {
+	const u32 rest = (u32)r->rest.share << PBFT_REST_SHARE_SHIFT | r->rest.us;
 	const struct pbft_nl_result head = {
 		.status = r->status | min(r->cost, cost_max) << PBFT_RESULT_COST_SHIFT,
 	};
 
 	put2(w, PBFT_A_RESULT, &head, sizeof(head), r->data, r->len);
+	if (r->rest.share)
+		put(w, PBFT_A_REST, &rest, sizeof(rest));
 }
 
 static size_t hints_size(const struct pbft_cache_hints *h)
@@ -168,6 +171,7 @@ static int begin(struct pbft_nl *nl, struct writer *w, u8 cmd, u32 id, u64 seq,
 			return pbft_nl_fail(nl, -EMSGSIZE, "a result of %u bytes exceeds the limit of %u bytes",
 					    results[i].len, PBFT_OP_MAX);
 		size += NLA_HDRLEN + sizeof(struct pbft_nl_result) + NLA_ALIGN(results[i].len);
+		size += results[i].rest.share ? NLA_HDRLEN + sizeof(u32) : 0;
 	}
 	w->nlh = reserve_message(nl, w, size);
 	if (!w->nlh)

@@ -52,6 +52,8 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 			ba->nl->cost_max = U32_MAX >> PBFT_RESULT_COST_SHIFT;
 		else if (nla_type(a) == PBFT_A_PROPOSED_TIME)
 			ba->out->has_proposed_time = true;
+		else if (nla_type(a) == PBFT_A_REST)
+			ba->out->takes_rests = true;
 	}
 	return 0;
 }

@@ -188,6 +188,7 @@ struct pbft_nl_bound {
 	 */
 	u32 batch_limit;
 	bool has_proposed_time;		/* batches will have PBFT_A_PROPOSED_TIME */
+	bool takes_rests;		/* results may have PBFT_A_REST */
 	/*
 	 * Size of the module's cache of read results, in bytes. If it is 0, the daemon must not
 	 * send invalidation tags, the hashes of the keys that a write has changed.

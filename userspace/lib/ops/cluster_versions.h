@@ -32,9 +32,11 @@ enum {
 	PBFT_SINCE_BULK = 5,		/* sparse results; many values, leases or watches at once */
 	PBFT_SINCE_SPLIT_UNDO = 5,	/* in its database format, an undo record may span chunks */
 	PBFT_SINCE_STEADY_TIME = 5,	/* the voters' floor applies to every earlier proposed time */
+
+	PBFT_SINCE_SHARES = 6,		/* a role can have a share of the time */
 };
 
 /* The highest version that this release knows. The tests read it from this line. */
-#define PBFT_CLUSTER_VERSION_MAX 5
+#define PBFT_CLUSTER_VERSION_MAX 6
 
 #endif /* PBFT_LIB_OPS_CLUSTER_VERSIONS_H */

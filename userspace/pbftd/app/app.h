@@ -84,6 +84,8 @@ const struct pbft_store *pbft_app_store(const struct pbft_app *app);
 struct pbft_announce *pbft_app_limit(struct pbft_app *app);
 /* Return the budget that limits the time spent on operations of open (unregistered) clients. */
 const struct pbft_time_budget *pbft_app_open_share(const struct pbft_app *app);
+struct pbft_share_reports;
+void pbft_app_report_shares(struct pbft_app *app, struct pbft_share_reports *out);
 const struct pbft_xfer_stats *pbft_app_xfer_stats(const struct pbft_app *app);
 
 #endif /* PBFT_PBFTD_APP_APP_H */

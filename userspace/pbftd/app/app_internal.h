@@ -19,6 +19,7 @@
 #include "limit_announce.h"
 #include "origin_check.h"
 #include "read_queue.h"
+#include "shares.h"
 
 /* Commit a group of batches and send its results once it has this many batches or bytes. */
 #define GROUP_MAX	512
@@ -83,6 +84,7 @@ struct pbft_app {
 	struct pbft_time_budget open_share;
 	struct pbft_waiters waiters;
 	struct pbft_read_queue reads;
+	struct pbft_shares shares;
 	struct pbft_trace trace;
 	struct pbft_delay wait;
 	struct pbft_origin_check origin;

@@ -346,7 +346,8 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	memcpy(nl_head.chain, head->chain.b, sizeof(nl_head.chain));
 	rc = b->link.no_ring ? bind_with(k, &nl_head, 0) : bind_best(k, &nl_head);
 	b->batch_limit = k->bound.batch_limit;
-	b->old_module = !k->bound.has_proposed_time;
+	b->module_lacks = !k->bound.has_proposed_time ? PBFT_SINCE_PROPOSED_TIME :
+			  !k->bound.takes_rests ? PBFT_SINCE_SHARES : 0;
 	b->caches = k->bound.cache && !b->link.no_cache;
 	b->takes_entries = b->caches && k->bound.entries;
 	b->hints = (struct pbft_cache_hints){ 0 };

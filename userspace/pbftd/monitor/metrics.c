@@ -4,6 +4,7 @@
 
 #include "core/base/pace.h"
 #include "activity.h"
+#include "lib/health/daemon_report.h"
 #include "lib/health/diagnose.h"
 #include "lib/netlink/netlink.h"
 #include "metrics.h"
@@ -231,6 +232,22 @@ static void print_evidence(const struct page *p, const struct pbft_nl_instance *
 	}
 }
 
+/* A role's name has no character that a label must escape. */
+static void print_shares(const struct page *p, struct pbft_app *app)
+{
+	struct pbft_share_reports s;
+
+	pbft_app_report_shares(app, &s);
+	family(p, "role_share_ratio", "gauge", "The part of the time to which the role is limited.");
+	for (u32 i = 0; i < s.count; i++)
+		fprintf(p->f, "pbft_role_share_ratio{role=\"%s\"} %g\n", s.of[i].role, s.of[i].percent / 100.0);
+	family(p, "role_held_seconds", "counter", "Time for which its share has made the role rest.");
+	for (u32 i = 0; i < s.count; i++)
+		fprintf(p->f, "pbft_role_held_seconds_total{role=\"%s\",kind=\"ordered\"} %.6f\n"
+			"pbft_role_held_seconds_total{role=\"%s\",kind=\"read\"} %.6f\n",
+			s.of[i].role, s.of[i].ordered / 1e9, s.of[i].role, s.of[i].reads / 1e9);
+}
+
 static bool print_replica(const struct page *p, const struct daemon *d)
 {
 	struct pbft_backend *b = d->backend;
@@ -247,6 +264,7 @@ static bool print_replica(const struct page *p, const struct daemon *d)
 	print_times(p, &s);
 	print_peers(p, &s);
 	print_evidence(p, in, pbft_app_xfer_stats(d->app));
+	print_shares(p, d->app);
 	pbft_nl_instance_free(in);
 	return true;
 }

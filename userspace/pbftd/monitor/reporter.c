@@ -15,6 +15,7 @@
 #include "lib/certificate/fetch.h"
 #include "lib/log/log.h"
 #include "lib/util/hex.h"
+#include "pbftd/app/app.h"
 #include "self_check.h"
 #include "shared/release.h"
 
@@ -401,6 +402,8 @@ static void send_reports(struct pbft_reporter *r, int fd, u64 now)
 		if (c)
 			pbft_node_endpoint(s->of[id].endpoint, &c->replicas[id]);
 	}
+	if (r->task->d->app)
+		pbft_app_report_shares(r->task->d->app, &s->shares);
 	send(fd, s, sizeof(*s), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 

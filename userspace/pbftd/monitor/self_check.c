@@ -313,8 +313,8 @@ struct pbft_daemon_extra pbft_self_check_extra(const struct pbft_self_check *c)
 		pbft_store_enabled_version(c->store, NULL, &version);
 	return (struct pbft_daemon_extra){
 		.version = cpu_to_le32(version),
-		.version_max = cpu_to_le32(b && b->old_module ? PBFT_SINCE_PROPOSED_TIME - 1 :
-								PBFT_CLUSTER_VERSION_MAX),
+		.version_max = cpu_to_le32(b && b->module_lacks ? b->module_lacks - 1 :
+								  PBFT_CLUSTER_VERSION_MAX),
 		.retain = cpu_to_le64(file ? file->retain : 0),
 		.retain_option = cpu_to_le64(c->o->retain_given ? c->o->retain ?: PBFT_RETAIN_FOREVER : 0),
 	};

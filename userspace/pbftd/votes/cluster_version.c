@@ -87,7 +87,7 @@ static int propose_highest(struct pbft_proposal *p, const struct pbft_cluster_ve
 	l->enabled = enabled;
 	if (enabled >= PBFT_CLUSTER_VERSION_MAX)
 		return 0;
-	if (b->old_module) {
+	if (b->module_lacks) {
 		log_waiting(p, "the next cluster version", BIT_ULL(b->self),
 			    "load the module of this release", now);
 		return 0;

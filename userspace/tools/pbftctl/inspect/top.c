@@ -23,6 +23,7 @@ struct top {
 	struct pbft_nl_instance *list;
 	const struct pbft_nl_instance *in;
 	struct pbft_nl_times times[PBFT_PHASES];
+	struct pbft_share_reports shares;
 	u64 at, interval;
 	const char *order;
 	bool once, live, quit;
@@ -102,6 +103,32 @@ static void compare(struct top *t, const struct pbft_nl_instance *in, u64 now)
 	pbft_cluster_free(&t->names);
 }
 
+/* Asking the daemon makes all daemons test their paths, so repeat it only if there are shares. */
+static void sample_shares(struct top *t, const struct pbft_nl_instance *in)
+{
+	struct pbft_daemon_health *d = !t->in || t->shares.count ?
+				       pbft_daemon_health_fetch(&in->cluster, in->st.self) : NULL;
+	struct pbft_share_reports *now = &t->frame.shares;
+
+	now->count = 0;
+	if (!d)
+		return;
+	d->shares.count = min(d->shares.count, (u32)PBFT_SHARES_MAX);
+	for (struct pbft_share_report *s = d->shares.of; s < d->shares.of + d->shares.count; s++) {
+		s->role[sizeof(s->role) - 1] = '\0';
+		for (const struct pbft_share_report *was = t->shares.of; was < t->shares.of + t->shares.count; was++) {
+			if (strcmp(was->role, s->role))
+				continue;
+			now->of[now->count] = *s;
+			now->of[now->count].ordered = counter_delta(was->ordered, s->ordered);
+			now->of[now->count++].reads = counter_delta(was->reads, s->reads);
+			break;
+		}
+	}
+	t->shares = d->shares;
+	free(d);
+}
+
 static int take_sample(struct top *t)
 {
 	struct pbft_nl_instance *list, *in;
@@ -111,6 +138,8 @@ static int take_sample(struct top *t)
 		return set_failed(t->v.cmd, t->v.nl, t->v.name);
 	for (in = list; in && strcmp(in->st.name, t->v.in->st.name);)
 		in = in->next;
+	if (in)
+		sample_shares(t, in);
 	if (in && t->in)
 		compare(t, in, now);
 	pbft_nl_instance_free(t->list);
@@ -136,6 +165,14 @@ static int by_order(const void *x, const void *y, void *order)
 	return more > 0 ? 1 : more < 0 ? -1 : (int)(a->id - b->id);
 }
 
+static int by_rest(const void *x, const void *y)
+{
+	const struct pbft_share_report *a = x, *b = y;
+	const u64 first = max(a->ordered, a->reads), second = max(b->ordered, b->reads);
+
+	return (first < second) - (first > second) ?: strcmp(a->role, b->role);
+}
+
 static void draw(struct top *t)
 {
 	struct top_frame *f = &t->frame;
@@ -150,6 +187,7 @@ static void draw(struct top *t)
 	qsort_r(f->replicas, f->n_replicas, sizeof(f->replicas[0]), by_order,
 		(void *)(*t->order == 'd' ? t->order : "id"));
 	qsort_r(f->clients, f->n_clients, sizeof(f->clients[0]), by_order, (void *)t->order);
+	qsort(f->shares.of, f->shares.count, sizeof(f->shares.of[0]), by_rest);
 	if (wants_json) {
 		top_print_json(f);
 	} else if (t->live) {

@@ -5,6 +5,7 @@
 #ifndef PBFT_TOOLS_PBFTCTL_INSPECT_TOP_H
 #define PBFT_TOOLS_PBFTCTL_INSPECT_TOP_H
 
+#include "lib/health/daemon_report.h"
 #include "tools/pbftctl/common/probe.h"
 
 #define TOP_RATES	5
@@ -29,6 +30,7 @@ struct top_frame {
 	struct pbft_nl_times times[PBFT_PHASES];
 	u32 n_replicas, n_clients;	/* clients are listed only once they have sent a message */
 	struct top_node replicas[PBFT_N_MAX], clients[PBFT_CLUSTER_CLIENTS_MAX];
+	struct pbft_share_reports shares;	/* with the times of this interval */
 };
 
 /* Print the frame in 80 columns and at most @rows lines, but with at least two rows for nodes. */

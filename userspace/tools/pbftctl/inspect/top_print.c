@@ -6,6 +6,7 @@
 
 /* Screen rows that the output needs in addition to one row per node. */
 #define FIXED_ROWS	(9 + PBFT_PHASES)
+#define SHARE_ROWS	4	/* at most so many roles are shown */
 
 static u64 samples(const struct pbft_nl_times *t)
 {
@@ -48,9 +49,24 @@ static void print_node(const struct top_node *n)
 	printf("%10u %-23.23s %6s %6s", n->id, n->address, count_text(n->rate).s, count_text(n->total).s);
 }
 
+static double part_of(const struct top_frame *f, u64 time)
+{
+	return (double)min(time, f->interval) / f->interval;
+}
+
+static void print_shares(const struct top_frame *f, u32 count)
+{
+	printf("\nROLE                              SHARE  HELD BACK: ORDERED  READS\n");
+	for (const struct pbft_share_report *s = f->shares.of; s < f->shares.of + count; s++)
+		printf("%-32s %5u%% %18.0f%% %5.0f%%\n", s->role, s->percent, 100 * part_of(f, s->ordered),
+		       100 * part_of(f, s->reads));
+}
+
 void top_print(const struct top_frame *f, u32 rows)
 {
-	const u32 free_rows = max_t(u32, rows, FIXED_ROWS + 2) - FIXED_ROWS;
+	const u32 shares = min_t(u32, f->shares.count, SHARE_ROWS);
+	const u32 fixed = FIXED_ROWS + (shares ? shares + 2 : 0);
+	const u32 free_rows = max(rows, fixed + 2) - fixed;
 	const u32 kept = min(f->n_clients, free_rows / 2),
 		  replicas = min(f->n_replicas, free_rows - kept);
 
@@ -62,6 +78,8 @@ void top_print(const struct top_frame *f, u32 rows)
 		printf("%s %s %s", i ? "," : "", count_text(f->rates[i].rate).s, f->rates[i].name);
 	putchar('\n');
 	print_phases(f);
+	if (shares)
+		print_shares(f, shares);
 	printf("\n   REPLICA ADDRESS                  MSG/S  TOTAL STATE        DELAY    EXECUTED\n");
 	for (u32 i = 0; i < replicas; i++) {
 		const struct pbft_member *m = &f->health->member[f->replicas[i].id];
@@ -96,6 +114,22 @@ static struct json_object *nodes_json(const struct top_frame *f, const struct to
 	return list;
 }
 
+static struct json_object *shares_json(const struct top_frame *f)
+{
+	struct json_object *list = json_object_new_array();
+
+	for (const struct pbft_share_report *s = f->shares.of; s < f->shares.of + f->shares.count; s++) {
+		struct json_object *o = json_object_new_object();
+
+		put_string(o, "role", s->role);
+		put_u64(o, "share", s->percent);
+		put_json(o, "held_ordered", json_object_new_double(part_of(f, s->ordered)));
+		put_json(o, "held_reads", json_object_new_double(part_of(f, s->reads)));
+		json_object_array_add(list, o);
+	}
+	return list;
+}
+
 void top_print_json(const struct top_frame *f)
 {
 	struct json_object *all = verdict_json(f->health), *o;
@@ -121,5 +155,6 @@ void top_print_json(const struct top_frame *f)
 	put_json(all, "phases", phases);
 	put_json(all, "replicas", nodes_json(f, f->replicas, f->n_replicas));
 	put_json(all, "clients", nodes_json(f, f->clients, f->n_clients));
+	put_json(all, "shares", shares_json(f));
 	print_json_line(all);
 }

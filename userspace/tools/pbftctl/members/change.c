@@ -385,6 +385,7 @@ const struct command cmd_change = {
 	"                         read; '*' is every key, and %XX is any byte\n"
 	"  disallow ROLE PREFIX   remove that rule\n"
 	"  assign CLIENT ROLE|all limit a client to a role, or lift the limit\n"
+	"  share ROLE PERCENT     limit a role to a part of the replicas' time; 100 lifts it\n"
 	"  standby ENDPOINT PUBLICKEY SIGNKEY\n"
 	"                         add a standby, which gets the next free id\n"
 	"  forget STANDBY         remove a standby\n"
