@@ -100,6 +100,8 @@ void pbft_unbind(struct pbft_core *c)
 	c->disks.own_since = 0;
 	c->logged.space_until = 0;
 	c->fetch_asked = false;
+	/* A proposer may have held requests back for the application's load or for its disk. */
+	pbft_finish_entry(c);
 }
 
 /* ---- results that the application reports --------------------------------- */
