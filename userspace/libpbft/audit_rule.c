@@ -56,15 +56,15 @@ static enum audit_class class_of(const u8 *op, u32 len)
 	}
 }
 
-/* No operation of a packed READ waits, and the place of a size or a refusal in its result is not known. */
+/* The reply to a packed READ names one range for all its operations, which holds only for plain reads. */
 static enum audit_class class_of_packed(const struct pbft_packed *p)
 {
 	const struct pbft_packed_op *o = pbft_packed_first(p);
-	enum audit_class class = AUDIT_READ;
 
 	for (u32 i = 0; i < p->count; i++, o = pbft_packed_next(o))
-		class = max(class, class_of(o->op, pbft_packed_op_len(o)));
-	return class >= AUDIT_SPLIT ? AUDIT_NEVER : min_t(int, class, AUDIT_HISTORY);
+		if (class_of(o->op, pbft_packed_op_len(o)) != AUDIT_READ)
+			return AUDIT_NEVER;
+	return AUDIT_READ;
 }
 
 /*

@@ -9,7 +9,7 @@
 #include "core/base/quorum.h"
 #include "slot.h"
 
-/* What the result of an operation depends on. The later ones are harder to compare. */
+/* What the result of an operation depends on. */
 enum audit_class {
 	AUDIT_ORDERED,	/* only its place in the log */
 	AUDIT_READ,	/* the state, and it holds for the range of batches that the reply names */
@@ -17,7 +17,7 @@ enum audit_class {
 	AUDIT_POLL,	/* the same, but a result without events may be older than that batch */
 	AUDIT_SPLIT,	/* like AUDIT_HISTORY, but earlier releases call the operation MALFORMED */
 	AUDIT_STATUS,	/* like AUDIT_HISTORY, but the store's size may be that of the next batch */
-	AUDIT_NEVER,	/* it may hold such a size or refusal anywhere */
+	AUDIT_NEVER,	/* a combination of several operations, of which one is no AUDIT_READ */
 };
 
 /* The result on which the replicas have agreed, with what is needed to compare others with it. */

@@ -294,6 +294,7 @@ static void test_status(void)
 static void test_packed(void)
 {
 	const char op[] = PBFT_PACKED_MAGIC "\0\2\1\0k\1\0l";
+	const char with_value[] = PBFT_PACKED_MAGIC "\0\2\1\0k\2\0\10\24";	/* MVCC_OP_VALUE */
 	const struct answer both = { "\0\1\1\0a\0\1\1\0b", .len = 10, .seq = 10 };
 	const struct answer first = { "\0\1\1\0a\x80\1\0\0", .len = 9, .seq = 10 };
 
@@ -301,6 +302,8 @@ static void test_packed(void)
 	      ANSWER("\0\1\1\0a\0\1\1\0c", .len = 10, .seq = 10));
 	check("one of another length", true, op, sizeof(op) - 1, both,
 	      ANSWER("\0\1\1\0a\0\1\2\0cc", .len = 11, .seq = 10));
+	check("a result that includes a value of a list", false, with_value, sizeof(with_value) - 1, both,
+	      ANSWER("\0\1\1\0a\0\1\1\0c", .len = 10, .seq = 10));
 	check("a result that leaves an operation out", false, op, sizeof(op) - 1, both, first);
 	check("one that leaves out fewer than the others", false, op, sizeof(op) - 1, first, both);
 }
