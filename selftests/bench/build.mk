@@ -32,9 +32,11 @@ bench-keys: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench bench-fill)
 	B=$(B) $(bench)/keys.py $(ARGS)
 
 .PHONY: bench-faults
-## bench-faults: measure what a faulty replica or client costs (10 minutes); ARGS goes to faults.py
-bench-faults: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-sim-drag pbft-sim-keys \
-		faulty-client torture-inject.so)
+## bench-faults: measure what a faulty replica or client costs (6 minutes); ARGS goes to faults.py
+bench-faults:
+	scripts/deps.sh torture peers
+	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-etcd \
+		pbft-sim-drag pbft-sim-keys faulty-client faulty-backup torture-inject.so)
 	B=$(B) $(bench)/faults.py $(ARGS)
 
 .PHONY: bench-insn

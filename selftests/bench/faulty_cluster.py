@@ -3,13 +3,14 @@
 import json
 import subprocess
 import sys
+import time
 from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
 from joined import FIRST_CLIENT, Joined
-from local import BUILD, HERE, MEMORY, Failed, run
+from local import BUILD, HERE, MEMORY, Failed, run, stop
 
 sys.path.append(str(HERE.parent / "torture"))
 
@@ -18,28 +19,41 @@ from torturelib import injector     # noqa: E402
 BIN = BUILD / "bin"
 CLIENTS = range(FIRST_CLIENT, FIRST_CLIENT + 8)
 FAULTY_CLIENT = CLIENTS.stop
-WARMUP, TIMEOUT = 0.5, 5
+WARMUP, TIMEOUT = 0.3, 5
+SHARE = 5       # percent
+PBFTD = BIN / "pbftd"
 
 
 class Served(NamedTuple):
     rate: float
-    longest: float      # in seconds
+    median: float       # the waits, in seconds
+    longest: float
+
+
+def assign_role(cluster: Joined, client: int, prefix: str) -> None:
+    cluster.change("allow", "tenant", "write", prefix, "assign", client, "tenant")
+
+
+def set_share(cluster: Joined) -> None:
+    """Limit the role of assign_role()."""
+    cluster.change("share", "tenant", SHARE)
 
 
 class Cluster(Joined):
     def __init__(self, stack: ExitStack, service: str = "mvcc",
-                 daemons: Sequence[Path] = (BIN,) * 4) -> None:
+                 daemons: Sequence[Path] = (PBFTD,) * 4) -> None:
         # An earlier release cannot read a cluster file with Retain.
-        retain = "" if set(daemons) == {BIN} else "unset"
+        retain = "" if {daemon.parent for daemon in daemons} == {BIN} else "unset"
         super().__init__(stack, MEMORY, ["--service", service], retain=retain)
         self.service = service
-        self.daemon = lambda i: daemons[i] / "pbftd"
+        self.daemon = lambda i: daemons[i]
         self.injectors = [injector.create(self.dir / f"inject-{i}") for i in range(4)]
         # Without offload, the injector can delay single datagrams. The store is in memory, so a
         # faulty client must not fill one of the default size.
         self.options = lambda i: ["--no-offload", "--map-size=2G"]
         self.environment = lambda i: {"LD_PRELOAD": str(BIN / "torture-inject.so"),
-                                      "TORTURE_CONTROL": self.injectors[i].path}
+                                      "TORTURE_CONTROL": self.injectors[i].path,
+                                      "FAULT_FILE": str(self.dir / "fault")}
         self.start_all()
         for i in range(4):
             stack.callback(self.kill, i)
@@ -55,10 +69,8 @@ class Cluster(Joined):
         return max(int(self.status(i)["memory"]) for i in range(4))
 
     def processor_seconds(self) -> list[float]:
-        """Return for how long the threads of each replica have run."""
-        tasks = (Path(f"/proc/{self.pid(i)}/task") for i in range(4))
-        return [sum(int(file.read_text().split()[0]) for file in task.glob("*/schedstat")) / 1e9
-                for task in tasks]
+        """Return for how long each replica has run, by the clock of clock_getcpuclockid(3)."""
+        return [time.clock_gettime(~self.pid(i) << 3 | 2) for i in range(4)]
 
     def _bench(self, one_key: bool) -> list[object]:
         """Return the command for eight outstanding puts, under one key or under one key each."""
@@ -79,9 +91,9 @@ class Cluster(Joined):
         if done.returncode not in ((0,) if must_work else (0, 1, 3)):
             raise Failed(f"pbft-bench has failed: {done.stderr[-1500:]}")
         if done.returncode == 3:
-            return Served(0, TIMEOUT)
+            return Served(0, TIMEOUT, TIMEOUT)
         report = json.loads(done.stdout)
-        return Served(report["throughput"],
+        return Served(report["throughput"], report["latency_ns"]["p50"] / 1e9,
                       TIMEOUT if done.returncode else report["latency_ns"]["max"] / 1e9)
 
     def puts(self, seconds: float, one_key: bool = False, reference: bool = False) -> Served:
@@ -98,8 +110,17 @@ class Cluster(Joined):
         return [BIN / "pbft-bench", "-c", self.conf, "--keys", self.dir, "--clients",
                 CLIENTS[number], *options]
 
-    def start_faulty_client(self, fault: str, seconds: float) -> "subprocess.Popen[bytes]":
+    def start_faulty_client(self, *fault: str) -> None:
         self.spawn("faulty", BIN / "faulty-client", "-c", self.conf, "-k", self.key(FAULTY_CLIENT),
-                   "--service", self.service, "--seconds", seconds, fault)
+                   "--service", self.service, "--seconds", 36000, *fault)
         self.wait_logged("faulty", "ready")
-        return self.processes["faulty"]
+        time.sleep(1)       # until all its ids have requests outstanding
+
+    def stop_faulty_client(self) -> None:
+        if self.processes["faulty"].poll() is not None:
+            raise Failed("the faulty client has ended early")
+        stop(self.processes["faulty"])
+
+    def start_faulty_backup(self) -> None:
+        """Let the replicas that run faulty-backup begin to misbehave."""
+        (self.dir / "fault").touch()

@@ -88,15 +88,18 @@ class Joined(Servers):
                    env={**os.environ, **(environment or {})})
         self.wait_logged("gateway", "listening")
 
+    def change(self, *steps: object) -> None:
+        (self.dir / "change").write_text(self.pbftctl("change", "-c", self.conf, *steps))
+        self.pbftctl("sign", "change", "-c", self.conf, "-k", "cluster/admin.key")
+        self.pbftctl("submit", "change", "-c", self.conf, "-k", self.key(FIRST_CLIENT))
+
     def add_clients(self, count: int) -> None:
         """Register further clients, until there are @count."""
         steps: list[object] = []
         for client in range(FIRST_CLIENT + 1, FIRST_CLIENT + count):
             self.pbftctl("genkey", self.key(client))
             steps += ["client", client, self.pbftctl("pubkey", self.key(client)).strip()]
-        (self.dir / "change").write_text(self.pbftctl("change", "-c", self.conf, *steps))
-        self.pbftctl("sign", "change", "-c", self.conf, "-k", "cluster/admin.key")
-        self.pbftctl("submit", "change", "-c", self.conf, "-k", self.key(FIRST_CLIENT))
+        self.change(*steps)
         for i in range(4):
             self.wait_logged(f"log-{i}", f"{count} clients")
 

@@ -17,6 +17,9 @@ lying-pbftd-src = selftests/torture/lying-pbftd.c
 progs += flip-bits
 flip-bits-src = selftests/torture/flip-bits.c
 
+progs += faulty-backup
+faulty-backup-src = selftests/torture/faulty-backup.c
+
 progs += faulty-client
 faulty-client-src = selftests/torture/faulty-client.c selftests/torture/faulty-ops.c
 

@@ -24,6 +24,7 @@ static const char help[] =
 "  -n, --rounds N       end after this many faulty requests\n"
 "      --light          send 20 small requests a second under 3 ids, instead of up to\n"
 "                       2000 large ones under 128\n"
+"      --harmless       a control for the last four faults: send their requests unspoiled\n"
 "      --seed N\n"
 "\n"
 "  reads          expensive READs, without waiting for their results\n"
@@ -54,6 +55,7 @@ static struct scale scale = { .keys = 10000, .value = 59000, .repeat = 64, .pack
 static struct user users[PBFT_KEY_USERS];
 static u32 user_count = PBFT_KEY_USERS;
 static const struct service *service;
+static bool harmless;
 static u64 sent, answered, refused, end;
 static volatile sig_atomic_t stopping;
 static u8 buffer[PBFT_OP_MAX];
@@ -94,11 +96,11 @@ static bool submit_expensive(struct user *u, op_fn *op)
 	       submit(u, encode(op, below(2) ? sizeof(buffer) : 0));
 }
 
-/* Send a scan as a READ, past the library's window and timers, with @garbled random bytes. */
-static void send_read(struct pbft_client *c, u8 type, u32 garbled)
+/* Send @op as a READ, past the library's window and timers, with @garbled random bytes. */
+static void send_read(struct pbft_client *c, op_fn *op, u8 type, u32 garbled)
 {
 	static u8 bytes[sizeof(struct pbft_request) + sizeof(buffer)] __aligned(8);
-	const u32 len = encode(service->scan, below(2) ? pbft_read_op_max(c) : 0);
+	const u32 len = encode(op, below(2) ? pbft_read_op_max(c) : 0);
 	struct pbft_request *m = (void *)bytes;
 	const u32 total = sizeof(*m) + len;
 
@@ -118,7 +120,7 @@ static void send_read(struct pbft_client *c, u8 type, u32 garbled)
 
 static bool reads(struct user *u)
 {
-	send_read(u->c, PBFT_READ, 0);
+	send_read(u->c, service->scan, PBFT_READ, 0);
 	return true;
 }
 
@@ -151,7 +153,13 @@ static bool malformed(struct user *u)
 {
 	static const char reserved[][3] = { "pk", "pr", "cv", "tk", "op", "fo" };
 
-	send_read(u->c, below(2) ? PBFT_READ : below(PBFT_TYPE_MAX + 2), 1 + below(4));
+	if (harmless) {
+		send_read(u->c, op_echo_small, PBFT_READ, 0);
+		submit(u, encode(op_echo_small, 0));
+		return true;
+	}
+	send_read(u->c, service->scan, below(2) ? PBFT_READ : below(PBFT_TYPE_MAX + 2),
+		  1 + below(4));
 	if (below(2)) {
 		submit(u, below(encode(service->scan, pbft_read_op_max(u->c))));
 		return true;
@@ -200,7 +208,7 @@ void __wrap_pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
 
 	while (u->c != c)
 		u++;
-	if (s->t == u->spoiled && now < u->repair_at)
+	if (!harmless && s->t == u->spoiled && now < u->repair_at)
 		transmit_spoiled(u, s, now);
 	else
 		__real_pbft_client_transmit(c, s, now);
@@ -355,6 +363,7 @@ int main(int argc, char **argv)
 		{ "seconds", 's', .number = &duration, .range = SECONDS(1, 86400 * NSEC_PER_SEC) },
 		{ "rounds", 'n', .number = &rounds, .range = NUMBER(1, U32_MAX) },
 		{ "light", .flag = &light },
+		{ "harmless", .flag = &harmless },
 		{ "seed", .number32 = &seed, .range = NUMBER(0, U32_MAX) },
 	};
 	struct command_line cl = { OPTIONS(opts), .help = help };
