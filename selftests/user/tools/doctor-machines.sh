@@ -138,7 +138,7 @@ stop 6
 with_fault forge run 6
 export PBFT_KEY=app/client.key
 check "doctor reports a replica that forges results" \
-	finds 0 wrong-results 'Replica 3 .*take it down.*MACHINE --replace 3'
+	finds 0 wrong-results 'Replica 3 .*A replica was broken into.*MACHINE --replace 3'
 stop 6
 check "taking it down cures that" cured 0 wrong-results
 unset PBFT_KEY
