@@ -172,9 +172,11 @@ int pbft_apply_read(struct pbft_store *st, const struct pbft_read *read,
 		r->read_tags.count = 0;
 		return pbft_store_explain(st, ret);
 	}
-	res->status = st->apply->read_result.r[0].status;
-	res->len = st->apply->read_result.r[0].len;
-	res->data = st->apply->read_result.bytes.data;
+	*res = (struct pbft_result){
+		.status = st->apply->read_result.r[0].status,
+		.len = st->apply->read_result.r[0].len,
+		.data = st->apply->read_result.bytes.data,
+	};
 	if (read->op_len + res->len > PBFT_CACHE_ENTRY_MAX)
 		r->read_tags.count = 0;
 	return 1;

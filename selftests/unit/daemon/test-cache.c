@@ -572,7 +572,10 @@ static void test_installed(void)
 	struct pbft_result res;
 	u64 before, after;
 
+	memset(&res, 0xff, sizeof(res));
 	pbft_apply_read(st, &read, &res, &before);
+	ok(!res.cost && !res.rest.share && !res.rest.us,
+	   "a read's result has no cost and no rest, for which the module would stop");
 	st->installs++;
 	pbft_apply_read(st, &read, &res, &after);
 	ok(before < st->head.seq && after == st->head.seq && !pbft_recent_changes(st),
