@@ -19,6 +19,7 @@
 #define FRAGMENT_WAIT	(10 * NSEC_PER_MSEC)	/* the least pause that ends a burst of fragments */
 /* Random loss takes one or two fragments of a burst. A queue that overflows takes more. */
 #define BURST_LOSS	3
+#define BURST_MIN	3	/* even a short queue passes this many fragments of most bursts */
 /* How long small reads are ordered after one has found no quorum in all its repetitions. */
 #define TIMED_OUT_NS	(5 * NSEC_PER_SEC)
 
@@ -167,20 +168,22 @@ void pbft_read_fragment_arrived(struct pbft_client *c, struct slot *s, u32 count
 	if (!p->fragments_since) {
 		p->fragments_since = now;
 		p->fragments_missing = count;
+		p->fragments_arrived = 0;
 	}
 	/* Other reads wait for this burst only while its sender would be judged for it. */
 	if (!s->waits && p->fragments_missing && now < p->fragments_since + most) {
 		c->flowing_at = now;
 		c->flowing_sent = s->last_sent;
 	}
+	p->fragments_arrived++;
 	p->fragments_missing -= !!p->fragments_missing;
 	pause = max_t(u64, (read_round_trip(c) + now - p->fragments_since) / 2, FRAGMENT_WAIT);
 	s->resend_early_at = min(now + pause, p->fragments_since + most);
 }
 
 /*
- * Behind a short queue a result needs many bursts. So the repetitions count only while they bring no new
- * fragment. The replier's time stays limited.
+ * Behind a short queue a result needs many bursts. So the repetitions do not count while their bursts
+ * are of some length and bring new fragments. The replier's time stays limited.
  */
 static void note_new_fragments(struct slot *s)
 {
@@ -189,7 +192,7 @@ static void note_new_fragments(struct slot *s)
 
 	for (u32 i = 0; s->reasm && i < PBFT_REASM_SLOTS; i++)
 		held = max(held, s->reasm->slot[i].buf ? s->reasm->slot[i].got : 0);
-	if (held > p->fragments_held && p->asked_replier > 1) {
+	if (held > p->fragments_held && p->fragments_arrived >= BURST_MIN && p->asked_replier > 1) {
 		p->repeats -= p->asked_replier - 1;
 		p->asked_replier = 1;
 	}

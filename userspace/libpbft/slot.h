@@ -75,9 +75,9 @@ struct read_progress {
 	bool disputed;		/* it has been repeated because the replies differed */
 	u8 beside;		/* how many other bulk reads were outstanding at its submission */
 	u64 agreed_at;		/* when a quorum first agreed under the current replier, or 0 */
-	/* When the first fragment arrived since the replier was last asked, or 0, and how many lack. */
+	/* When the first fragment arrived since the replier was last asked, or 0, and its burst. */
 	u64 fragments_since;
-	u32 fragments_missing;
+	u32 fragments_arrived, fragments_missing;
 	u32 fragments_held;	/* of all bursts, when the replier was last asked */
 };
 
