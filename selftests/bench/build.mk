@@ -16,6 +16,7 @@ wan-link-src = $(bench)/wan-link.c
 # The benchmarks compare with etcd 3.5, or with the program that ETCD names.
 with-rival = ETCD=$(if $(findstring /,$(ETCD)),$(abspath $(ETCD)),$(or $(ETCD),$(abspath $(B))/etcd-3.5/etcd))
 .PHONY: bench-rival
+## bench-rival: fetch the etcd that the benchmarks compare with, unless ETCD names one
 bench-rival:
 	$(if $(ETCD),,B=$(B) scripts/fetch-etcd)
 

@@ -11,16 +11,16 @@ demo-kubernetes:
 	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs) $(if $(VMS),modules)
 	PBFT_BIN=$(B)/bin selftests/etcd/kubernetes.sh $(if $(VMS),--vms)
 
-bench-etcd-parts = $(or $(PARTS),requests perf kubernetes)
+bench-etcd-scripts = $(or $(addprefix bench-,$(PARTS)),bench-requests bench-perf bench-kubernetes)
 ## bench-etcd: compare the pbft-etcd gateway with etcd; PARTS names some of requests, perf, kubernetes
 bench-etcd: bench-rival
 	$(foreach part,$(filter-out requests perf kubernetes,$(PARTS)),\
 		$(error bench-etcd has no part $(part), only requests, perf and kubernetes))
 	scripts/deps.sh build etcd peers
-	$(if $(filter kubernetes,$(bench-etcd-parts)),B=$(B) scripts/fetch-kubernetes)
+	$(if $(filter bench-kubernetes,$(bench-etcd-scripts)),B=$(B) scripts/fetch-kubernetes)
 	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs)
-	for part in $(bench-etcd-parts); do \
-		$(with-rival) PBFT_BIN=$(B)/bin selftests/etcd/bench-$$part.sh || exit; \
+	for script in $(bench-etcd-scripts); do \
+		$(with-rival) PBFT_BIN=$(B)/bin selftests/etcd/$$script.sh || exit; \
 	done
 
 ## bench-import: compare the import of 1 GB from etcd with a restore; ARGS goes to bench-import.sh

@@ -65,7 +65,7 @@ check_is "only tap.sh prints test results in shell" \
 unused_scripts()
 {
 	cd "$top" && grep -rlE '^#!/' scripts selftests --exclude='*.xz' --exclude-dir=debian |
-		grep -vE '^selftests/((user|kselftest)/[^/]*|unit)/[^/]*\.sh$' | while read -r script; do
+		grep -vE '^selftests/((user|kselftest)/[^/]*|unit|alerts)/[^/]*\.sh$' | while read -r script; do
 		name=${script##*/}
 		case $script in selftests/etcd/*) name=${name%.sh} ;; esac
 		grep -rF -e "$name" Makefile .ci scripts selftests userspace/*/build.mk -I --exclude='README*' |

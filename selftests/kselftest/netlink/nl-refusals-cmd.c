@@ -144,6 +144,8 @@ const struct refusal unprivileged_commands[] = {
 	C("EXECUTED with a huge result", EXECUTED, -EMSGSIZE,
 	  "a result of 61441 bytes exceeds the maximum of 61440", U64(TOP, PBFT_A_SEQ, 1),
 	  RAW(TOP, PBFT_A_RESULT, huge_result)),
+	C("EXECUTED with a rest before any result", EXECUTED, -EINVAL,
+	  "PBFT_A_REST must follow a result", U64(TOP, PBFT_A_SEQ, 1), U32(TOP, PBFT_A_REST, 1)),
 	C("CHECKPOINTED without a digest", CHECKPOINTED, -EINVAL,
 	  "PBFT_A_DIGEST is missing", U64(TOP, PBFT_A_SEQ, 1)),
 	C("PEER_SEND without data", PEER_SEND, -EINVAL,

@@ -23,7 +23,8 @@ ctl members --json
 check "and so does its JSON" python3 -c 'import json, sys
 m = json.load(open("out"))
 assert m["cluster_version"] == int(sys.argv[1]) and m["unrestricted"] == [100]
-assert m["roles"] == [dict(name="pg", read=["/a%20%23%C3%A9"], write=["/pg/"], clients=[1002])]' \
+assert m["roles"] == [dict(name="pg", read=["/a%20%23%C3%A9"], write=["/pg/"], clients=[1002],
+                           share=100)]' \
 	"$top_version"
 
 { app put /a secret && app put '/a #é1' shared; } || bail "the operator cannot write"

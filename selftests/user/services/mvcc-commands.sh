@@ -126,7 +126,7 @@ check "a revoked lease cannot be renewed" fails 1 'does not exist' lease renew "
 check "lock returns the command's status" fails 7 token lock job -- \
 	sh -c 'echo "token $PBFT_LOCK_TOKEN" >&2; exit 7'
 check "--wait 0 takes a free lock" kv 100 lock free --wait 0 -- true
-first=$(sed 's/token //' err)
+first=$(sed -n 's/^token //p' err)
 background 102 holder elect job me --ttl 2
 holder=$pid
 within 60 lines holder 1 && [ "$(cat holder)" -gt "$first" ]

@@ -53,8 +53,8 @@ check_json '"none" in j[0]["error"]' pbft-redis -c none --json
 check_json '"none" in j[0]["error"]' pbft-service-check --json exec:cat none
 pbft-redis --json -k keys/client-101.key -l ./socket >gateway 2>&1 &
 pids="$pids $!"
-within 60 [ -s gateway ]
-check_json 'j == [{"listening": "./socket"}]' cat gateway
+within 60 grep -q 'does not run the service' gateway
+check_json 'len(j) == 2 and j[0] == {"listening": "./socket"} and "redis" in j[1]["error"]' cat gateway
 for command in $(pbftctl help | sed -n 's/^  \([a-z-]*\) .*/\1/p'); do
 	check_json "j[0]['program'] == 'pbftctl $command'" pbftctl "$command" --nonsense --json
 done
