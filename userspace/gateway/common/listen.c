@@ -76,14 +76,17 @@ static int bind_to(const union address *a, socklen_t len, char *err, size_t errl
 		   const char *where)
 {
 	const int fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	int cause;
 
 	if (fd >= 0 && (a->any.sa_family == AF_UNIX || set_tcp_options(fd)) &&
 	    !bind(fd, &a->any, len) && !listen(fd, SOMAXCONN))
 		return fd;
-	snprintf(err, errlen, "%s: %s%s", where, strerror(errno),
-		 errno == EADDRINUSE ? "; stop the server that this gateway replaces, or use --listen" : "");
+	cause = errno;
+	snprintf(err, errlen, "%s: %s%s", where, strerror(cause),
+		 cause == EADDRINUSE ? "; stop the server that this gateway replaces, or use --listen" : "");
 	if (fd >= 0)
 		close(fd);
+	errno = cause;
 	return -1;
 }
 

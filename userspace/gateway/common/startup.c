@@ -138,8 +138,46 @@ static bool add_listener(struct runtime *rt, const char *where, u16 port, const 
 	return add(rt, *listener, listener);
 }
 
+static bool is_given(const struct runtime *rt, const char *where)
+{
+	for (int i = 0; i < rt->where.count; i++)
+		if (!strcmp(rt->where.v[i], where))
+			return true;
+	return false;
+}
+
+/*
+ * Clients find a gateway by the name localhost, which is ::1 first on most machines. So for each of
+ * the first @count addresses that names no host, listen there too, if the machine has IPv6.
+ */
+static bool add_ipv6_loopback(struct runtime *rt, int count)
+{
+	for (int i = 0; i < count; i++) {
+		const char *given = rt->where.v[i];
+		const char *port = given == rt->default_listen ? strchr(given, ':') + 1 : given;
+		char *where = rt->ipv6_loopback[i], err[512];
+		int *listener = &rt->listeners[rt->n_listeners];
+
+		if (port[strspn(port, "0123456789")])
+			continue;
+		snprintf(where, sizeof(rt->ipv6_loopback[i]), "[::1]:%s", port);
+		*listener = listen_on(where, rt->default_port, NULL, err, sizeof(err));
+		if (*listener < 0) {
+			if (errno == EADDRINUSE && !is_given(rt, where))
+				report_error("warning: clients of localhost may reach another server at %s", where);
+			continue;
+		}
+		rt->where.v[rt->where.count++] = where;
+		rt->n_listeners++;
+		if (!add(rt, *listener, listener))
+			return false;
+	}
+	return true;
+}
+
 bool runtime_open(struct runtime *rt, const char *remote_refusal)
 {
+	const int given = rt->where.count;
 	char err[512];
 
 	if (!open_cluster(rt))
@@ -147,14 +185,16 @@ bool runtime_open(struct runtime *rt, const char *remote_refusal)
 	if (pbft_socket_buffers_short(pbft_client_fd(rt->client), PBFT_SOCKET_BYTES, err, sizeof(err)))
 		report_error("warning: %s", err);
 	rt->epoll = epoll_create1(EPOLL_CLOEXEC);
-	for (int i = 0; i < rt->where.count; i++)
+	for (int i = 0; i < given; i++)
 		if (!add_listener(rt, rt->where.v[i], rt->default_port, remote_refusal))
 			return false;
+	if (!add_ipv6_loopback(rt, given))
+		return false;
 	if (rt->metrics && !add_listener(rt, rt->metrics, METRICS_PORT, NULL))
 		return false;
 	if (!add(rt, pbft_client_fd(rt->client), NULL) || !add(rt, rt->signals, &rt->signals))
 		return false;
-	for (int i = 0; i < rt->where.count; i++)
+	for (int i = 0; i < given; i++)
 		if (!print_listening(rt->where.v[i]))
 			return false;
 	return true;

@@ -11,6 +11,7 @@
 #include "lib/cli/connect.h"
 
 #define LISTEN_MAX	8
+_Static_assert(2 * LISTEN_MAX <= VALUES_MAX, "each address may get a second one on ::1");
 /*
  * A client notices a new epoch only while it waits for a result. So a gateway without work asks the
  * cluster something at this interval. Otherwise all machines that it knows could be replaced.
@@ -60,13 +61,13 @@ struct runtime {
 	struct values where;
 	const char *metrics;	/* a further address, which anybody may reach, or NULL */
 	u16 default_port;
-	char default_listen[24];
+	char default_listen[24], ipv6_loopback[LISTEN_MAX][24];
 
 	struct pbft_cluster *cluster;
 	struct pbft_client *client;
 	int epoll, signals;
 	u64 stop_by;		/* after SIGTERM or SIGINT, when to give up open requests; else 0 */
-	int listeners[LISTEN_MAX + 1], n_listeners;	/* those of @where, then that of @metrics */
+	int listeners[2 * LISTEN_MAX + 1], n_listeners;	/* those of @where, then that of @metrics */
 	u32 conns_max;
 };
 
