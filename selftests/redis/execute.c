@@ -3,7 +3,9 @@
 #include <stdio.h>
 
 #include "lib/ops/kv.h"
+#include "pbftd/votes/vote.h"
 #include "services/redis/redis.h"
+#include "store/format.h"
 #include "execute.h"
 
 struct pbft_store *test_db;
@@ -14,9 +16,11 @@ static struct pbft_store_results res;
 
 void test_redis_open(const char *name)
 {
+	static const struct pbft_voters voters = { .n = 4 };
 	struct pbft_store_opts opts = {
 		.dir = test_path(name), .cluster = TEST_CLUSTER, .epoch = 1,
-		.service = &pbft_service_redis, .map_size = 1u << 26,
+		.service = &pbft_service_redis, .map_size = 1u << 26, .voters = &voters,
+		.summed = test_summed,
 	};
 	char err[PBFT_ERR_MAX] = "";
 
@@ -25,6 +29,15 @@ void test_redis_open(const char *name)
 		exit(1);
 	}
 	test_db->opts.dir = "test store";	/* test_path() reuses its buffer */
+	test_db->apply->execute_vote = pbft_vote_execute;
+}
+
+void test_redis_enable(u32 version)
+{
+	if (pbft_store_enable_version(test_db, version)) {
+		printf("Bail out! %s\n", test_db->err);
+		exit(1);
+	}
 }
 
 /* ---- operations ------------------------------------------------------------------ */
@@ -104,10 +117,10 @@ static int apply(const struct pbft_log_head *head, const struct pbft_store_req *
 	return err ?: pbft_apply_batch(test_db, head, req, 1, &res);
 }
 
-struct test_result test_run(const void *op, u32 len)
+static struct test_result run_as(u32 client, const void *op, u32 len)
 {
 	struct pbft_log_head head = { .seq = test_db->head.seq + 1, .time = test_now * 1000000 };
-	struct pbft_store_req req = { 100, head.seq, 1, op, len };
+	struct pbft_store_req req = { client, head.seq, 1, op, len };
 	struct test_result r = { 0 };
 
 	res.count = 0;
@@ -121,6 +134,18 @@ struct test_result test_run(const void *op, u32 len)
 	r.len = res.r[0].len;
 	r.data = res.bytes.data + res.r[0].off;
 	return r;
+}
+
+struct test_result test_run(const void *op, u32 len)
+{
+	return run_as(100, op, len);
+}
+
+struct test_result test_sweep(u32 voter)
+{
+	const struct pbft_voter_op op = { .magic = "\0pbftsw\1" };
+
+	return run_as(pbft_limit_id(test_db->opts.epoch, voter), &op, sizeof(op));
 }
 
 bool test_read(const void *op, u32 len, struct test_result *out)

@@ -16,6 +16,8 @@ extern int test_undo_mode;
 
 /* Call this after test_begin(), and before any function below. */
 void test_redis_open(const char *name);
+/* Enable a cluster version. The database must have been opened with test_summed. */
+void test_redis_enable(u32 version);
 
 struct test_op {
 	u8 b[8 * PBFT_OP_MAX];	/* larger than PBFT_OP_MAX, the most that can be sent */
@@ -39,6 +41,8 @@ struct test_result {
 };
 
 struct test_result test_run(const void *op, u32 len);
+/* Execute the sweep of this voter's daemon. */
+struct test_result test_sweep(u32 voter);
 /* Execute an unordered read. Returns false if the operation must be ordered. */
 bool test_read(const void *op, u32 len, struct test_result *out);
 

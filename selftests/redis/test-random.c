@@ -9,6 +9,7 @@
 
 #include "../unit/tap.h"
 #include "execute.h"
+#include "lib/ops/cluster_versions.h"
 #include "lib/ops/kv.h"
 
 static struct pbft_store *db[2];
@@ -105,6 +106,14 @@ static void test_random(u32 steps)
 	u32 i;
 
 	for (i = 0; i < steps; i++) {
+		/* The later rules meet the earlier records, and then a store that is often full. */
+		for (u32 j = 0; j < 2; j++) {
+			test_db = db[j];
+			if (i == steps / 3)
+				test_redis_enable(PBFT_CLUSTER_VERSION_MAX);
+			if (i == steps * 2 / 3)
+				test_db->limit = 40000;
+		}
 		random_op(&op);
 		test_now += rand() % 50 ? rand() % 3 : 2000;
 		if (!run_both(&op) || (i % 500 == 499 && !same_state()))
@@ -164,6 +173,7 @@ int main(void)
 	diag("SEED=%u", s);
 	srand(s);
 	test_begin();
+	test_summed = true;
 	test_redis_open("one");
 	db[0] = test_db;
 	test_redis_open("two");

@@ -111,6 +111,13 @@ struct pbft_service_ops {
 	 */
 	int (*history)(struct pbft_store *st, u32 epoch, u32 voter, struct pbft_history *h);
 	int (*retain)(struct pbft_op *op, const struct pbft_ballot *b);
+	/*
+	 * Optional, for a service whose data expires by the agreed time. While needs_sweep() returns
+	 * 1 for their clocks' @time, the daemons submit operations called sweeps. sweep() executes
+	 * one, and its result is a byte that is 1 if it may have left dead data.
+	 */
+	int (*needs_sweep)(struct pbft_store *st, u64 time);
+	int (*sweep)(struct pbft_op *op);
 };
 
 static inline const char *pbft_store_service_name(const struct pbft_store *st)

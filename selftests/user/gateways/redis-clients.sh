@@ -41,6 +41,17 @@ if command -v redis-cli >/dev/null; then
 	ok $? "redis-cli reads commands from a file"
 	[ "$(redis-cli -p "$port" ping)" = PONG ]
 	ok $? "redis-cli connects by TCP"
+	if ip -6 address show lo | grep -q ::1; then
+		[ "$(redis-cli -h ::1 -p "$port" ping)" = PONG ]
+		ok $? "a port without an address is also open at ::1"
+	else
+		skip "a connection to ::1" "this machine has no IPv6"
+	fi
+	[ "$(cli auth old)" = OK ] && [ "$(cli auth default old)" = OK ] &&
+		cli hello 3 auth default old setname me | grep -q proto
+	ok $? "a client may still have a password"
+	cli auth alice old | grep -q ^WRONGPASS && cli hello 3 auth alice old | grep -q ^WRONGPASS
+	ok $? "but no other user than default"
 else
 	skip "redis-cli" "there is none: package redis-tools"
 fi

@@ -44,11 +44,13 @@ check "it answers PING" replies PONG ping
 check "it executes a command" replies OK set web/k value
 check "the metrics count the commands and the request" \
 	says metrics 'cluster_up 1 .*commands_total 2 .*duration_seconds_count 1 '
+check "INFO works without the right to all keys" replies pbft_cluster_up:1 info
 check "the alerts and the dashboard use only metrics that exist" monitored_metrics_exist
 check "another page is not found" says nothing ' 404$'
 check "the pages can only be read" says metrics ' 405$' -X POST
 
 signal STOP
+check "INFO is answered when an outage begins" replies redis_version info
 check "/health reports a missing quorum" within 120 says health 'no quorum.* 503$'
 check "so does PING" within 120 replies '^MASTERDOWN no quorum' ping
 check "so does the log" logs gateway 'has not answered for 5 s'

@@ -45,4 +45,5 @@ check "version 4: large deletions and a long lease" same deferred 4
 { build_release 0.4.0 && build_old; } || bail "execute-log.c cannot be built with 0.4.0"
 check "version 5: all operations, before and after a restore" same mixed 5
 check "version 5: large deletions and a long lease" same deferred 5
+check "version 5: Redis commands and their dead data" same commands 5
 done_testing

@@ -200,6 +200,26 @@ def deferred(pair: Pair) -> None:
     pair.run(100)
 
 
+def commands(pair: Pair) -> None:
+    """Redis commands leave more dead data than an operation removes, also in a full store."""
+    def pipeline(lines: list[bytes]) -> bytes:
+        return b"\7" + bytes(5) + b"".join(
+            pack("<I", len(words)) + b"".join(map(string, words))
+            for words in map(bytes.split, lines))
+
+    ops = pair.ops
+    pair.votes(b"lm", 1 << 20)
+    forms = [b"SET s%d " + b"x" * 500 + b" PX 1", b"HSET h f%d " + b"x" * 500, b"RPUSH l%d a b",
+             b"PEXPIRE l%d 1", b"DEL h l%d", b"INFO %d", b"PERSIST s%d"]
+    for _ in range(600):
+        form = ops.choices(forms, [9, 3, 1, 1, 1, 1, 1])[0]
+        op = pipeline([form % ops.randrange(9999) for _ in range(ops.randint(1, 100))])
+        pair.call(op)
+        pair.read(op)
+        pair.votes(b"sw", 0, 1)
+    pair.compare_states()
+
+
 def switched(pair: Pair) -> None:
     pair.votes(b"cv", 3)
     pair.run(10)
@@ -210,6 +230,7 @@ def main() -> None:
         "mixed": (mixed, "mvcc", "2"), "full": (full, "mvcc", "1"), "large": (large, "mvcc", "2"),
         "kv": (lambda pair: pair.run(300), "kv", "2"),
         "redis": (lambda pair: pair.run(300), "redis", "2"),
+        "commands": (commands, "redis", "2"),
         "deferred": (deferred, "mvcc", "2"), "switched": (switched, "mvcc", "2")}[sys.argv[4]]
     pair = Pair(service, state_format)
     case(pair)

@@ -49,7 +49,7 @@ static const struct command local[] = {
 	{ "flushdb", -1, scan_flush, REFUSED },
 	{ "hello", -1, local_hello, REFUSED },
 	{ "hscan", -3, scan_hscan, REFUSED },
-	{ "info", -1, local_info, REFUSED },
+	{ "info", -1, info_info, REFUSED },
 	{ "keys", 2, scan_keys, REFUSED },
 	{ "multi", 1, multi_begin, AT_ONCE },
 	{ "ping", -1, local_ping, QUEUED },

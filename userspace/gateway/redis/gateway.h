@@ -19,6 +19,9 @@
 #include "gateway/common/peer.h"
 #include "resp.h"
 
+/* The Redis version whose command behaviour the gateway follows and reports. */
+#define REDIS_VERSION	"7.0.0"
+
 struct conn;
 struct cursors;
 struct gateway;
@@ -68,6 +71,7 @@ struct conn {
 	struct buf op;
 	uint32_t n;		/* number of commands in @op */
 	bool writes, atomic;
+	bool optional;		/* if @op fails or takes OUTAGE_TIME, @answer is called with NULL */
 	bool busy;		/* @op is outstanding, or waits for room in the request window */
 	uint64_t since;
 	answer_fn answer;
@@ -178,9 +182,12 @@ void local_auth(struct conn *c);
 void local_client(struct conn *c);
 void local_command(struct conn *c);
 void local_config(struct conn *c);
-void local_info(struct conn *c);
 void local_quit(struct conn *c);
 void local_reset(struct conn *c);
+
+/* ---- info.c ---------------------------------------------------------------------- */
+
+void info_info(struct conn *c);
 
 /* ---- monitor.c ------------------------------------------------------------------- */
 

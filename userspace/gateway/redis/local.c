@@ -6,9 +6,6 @@
 
 #include "gateway.h"
 
-/* The Redis version whose command behaviour the gateway follows and reports. */
-#define REDIS_VERSION	"7.0.0"
-
 static void reply_ok(struct conn *c)
 {
 	buf_printf(&c->out, "+OK\r\n");
@@ -60,9 +57,31 @@ void local_reset(struct conn *c)
 	buf_printf(&c->out, "+RESET\r\n");
 }
 
+/*
+ * As in a Redis without a password, the user "default" has any password, and no other user exists.
+ * If argument @i names another, reply with an error and return false.
+ */
+static bool accept_user(struct conn *c, uint32_t i)
+{
+	const uint8_t *s;
+	uint32_t len;
+
+	if (command_arg(c, i, &s, &len) && len == strlen("default") && !memcmp(s, "default", len))
+		return true;
+	reply_error(c, "WRONGPASS invalid username-password pair or user is disabled. pbft-redis has only the user default");
+	return false;
+}
+
+/*
+ * Redis refuses a password without a user, which only some clients survive. It protects nothing
+ * here either, so accept it too.
+ */
 void local_auth(struct conn *c)
 {
-	reply_error(c, "ERR AUTH called without any password configured: whoever can connect may do anything");
+	if (c->resp.argc > 3)
+		reply_error(c, "ERR syntax error");
+	else if (c->resp.argc == 2 || accept_user(c, 1))
+		reply_ok(c);
 }
 
 /* ---- HELLO ----------------------------------------------------------------------- */
@@ -98,8 +117,10 @@ static bool hello_options(struct conn *c)
 			return false;
 		}
 		if (command_is(c, i, "auth") && i + 2 < c->resp.argc) {
-			local_auth(c);
-			return false;
+			if (!accept_user(c, i + 1))
+				return false;
+			i += 2;
+			continue;
 		}
 		if (!command_is(c, i, "setname") || i + 1 == c->resp.argc) {
 			reply_error(c, "ERR Syntax error in HELLO");
@@ -223,7 +244,7 @@ void local_command(struct conn *c)
 	}
 }
 
-/* ---- CONFIG, INFO ---------------------------------------------------------------- */
+/* ---- CONFIG ---------------------------------------------------------------------- */
 
 /* The settings that benchmarks and client libraries query. */
 static const char *const settings[][2] = {
@@ -254,32 +275,4 @@ void local_config(struct conn *c)
 		reply_text(c, settings[i][0]);
 		reply_text(c, settings[i][1]);
 	}
-}
-
-static void add_number(struct buf *text, const char *name, uint64_t v)
-{
-	buf_printf(text, "pbft_%s:%llu\r\n", name, (unsigned long long)v);
-}
-
-void local_info(struct conn *c)
-{
-	struct pbft_client_stats stats;
-	struct buf text = { 0 };
-
-	pbft_client_stats(c->gateway->client, &stats);
-	buf_printf(&text, "# Server\r\nredis_version:%s\r\nredis_mode:standalone\r\n",
-		   REDIS_VERSION);
-	buf_printf(&text, "\r\n# Clients\r\nconnected_clients:%u\r\nmaxclients:%u\r\n",
-		   c->gateway->conns, c->gateway->conns_max);
-	buf_printf(&text, "\r\n# Replication\r\nrole:master\r\nconnected_slaves:0\r\n");
-	buf_printf(&text, "\r\n# Cluster\r\ncluster_enabled:0\r\n");
-	buf_printf(&text, "\r\n# PBFT\r\n");
-	add_number(&text, "cluster_up", cluster_is_up(&c->gateway->outage));
-	add_number(&text, "view", stats.view);
-	add_number(&text, "operations", stats.completed);
-	add_number(&text, "unordered_reads", stats.reads);
-	add_number(&text, "retransmits", stats.retransmits);
-	add_number(&text, "round_trip_us", stats.rtt / 1000);
-	reply_bulk(c, text.data, text.len);
-	buf_free(&text);
 }

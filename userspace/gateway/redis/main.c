@@ -13,7 +13,7 @@ static const char usage[] =
 "service.\n"
 "\n"
 "  -l, --listen WHERE   listen on a loopback [ADDRESS:]PORT or a Unix socket path; may\n"
-"                       be repeated; default 127.0.0.1:6379\n"
+"                       be repeated; default 6379, on 127.0.0.1 and ::1\n"
 "      --listen-metrics ADDRESS\n"
 "                       serve /health and /metrics by HTTP on [ADDRESS:]PORT\n"
 COMMON_USAGE;

@@ -40,6 +40,7 @@ static void begin(struct conn *c)
 	buf_add_string(&c->op, c->marks.data, c->marks.len);
 	c->writes = false;
 	c->atomic = false;
+	c->optional = false;
 }
 
 bool op_add(struct conn *c, const struct buf *command, bool writes)
@@ -74,6 +75,10 @@ static void failed(struct conn *c, const char *why)
 	uint32_t n = c->n;
 
 	c->n = 0;
+	if (c->optional) {
+		c->answer(c, NULL);
+		return;
+	}
 	if (c->answer != op_answered)
 		n = 1;
 	while (n--)
@@ -198,12 +203,17 @@ static void done(void *arg, int err, uint8_t status, const void *result, uint32_
 
 /* ---- sending --------------------------------------------------------------------- */
 
+static uint64_t timeout_of(const struct conn *c)
+{
+	return c->optional ? min_t(uint64_t, c->gateway->timeout, OUTAGE_TIME) : c->gateway->timeout;
+}
+
 static int submit(struct conn *c)
 {
 	struct gateway *f = c->gateway;
 
 	return (c->writes ? pbft_client_submit : pbft_client_read)(f->client, c->op.data, c->op.len,
-								   f->timeout, done, c);
+								   timeout_of(c), done, c);
 }
 
 static void wait_for_slot(struct conn *c)
@@ -260,7 +270,7 @@ void op_send_waiting(struct gateway *f)
 
 	while ((c = f->waiting)) {
 		err = c->fd < 0 ? 0 : submit(c);
-		if (err == -EAGAIN && op_now() - c->since >= f->timeout)
+		if (err == -EAGAIN && op_now() - c->since >= timeout_of(c))
 			err = -ETIMEDOUT;
 		if (err == -EAGAIN)
 			break;

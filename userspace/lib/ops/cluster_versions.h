@@ -34,6 +34,7 @@ enum {
 	PBFT_SINCE_STEADY_TIME = 5,	/* the voters' floor applies to every earlier proposed time */
 
 	PBFT_SINCE_SHARES = 6,		/* a role can have a share of the time */
+	PBFT_SINCE_SWEEPS = 6,		/* redis removes all dead data, and answers INFO */
 };
 
 /* The highest version that this release knows. The tests read it from this line. */

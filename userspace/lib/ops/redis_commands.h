@@ -36,10 +36,11 @@
  * - 1 if the command is read-only
  * - which arguments are keys: the first, the last, and the step between them
  *
- * Four commands have other arguments and results than in Redis. pbft-redis uses them to implement
+ * Five commands have other arguments and results than in Redis. pbft-redis uses them to implement
  * the standard commands of the same names:
  *	flushall FROM			key to continue from, or nil
  *	hscan KEY FROM COUNT PATTERN	cursor to continue from, or nil; fields and values
+ *	info				keys, expiring keys, the state's bytes, and their limit
  *	scan FROM COUNT PATTERN TYPE	key to continue from, or nil; keys
  *	watch KEY...			a checksum of each key
  */
@@ -78,6 +79,7 @@
 	X(incr,		2,	0,	1,  1, 1) \
 	X(incrby,	3,	0,	1,  1, 1) \
 	X(incrbyfloat,	3,	0,	1,  1, 1) \
+	X(info,		-1,	1,	0,  0, 0) \
 	X(lindex,	3,	1,	1,  1, 1) \
 	X(linsert,	5,	0,	1,  1, 1) \
 	X(llen,		2,	1,	1,  1, 1) \

@@ -9,7 +9,8 @@
 	VOTE(cluster_version), \
 	VOTE(wall_clock), \
 	VOTE(lease_clock), \
-	VOTE(retention)
+	VOTE(retention), \
+	VOTE(sweep)
 
 #define KIND(name)	pbft_##name##_vote
 #define ROW(name)	&KIND(name)

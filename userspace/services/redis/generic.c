@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The redis service: commands on keys of any type. */
 #include <stdio.h>
+#include "apply/limit.h"
 #include "redis.h"
 
 /* ---- commands without a key, which pbft-redis answers itself except inside MULTI ---- */
@@ -127,6 +128,21 @@ int redis_cmd_dbsize(struct redis *r)
 	u64 keys;
 
 	return redis_order_if_keys_expire(r) ?: redis_count(r, &keys) ?: redis_reply_int(r, keys);
+}
+
+/* The limit changes without the write of any key, so an unordered read could not be compared. */
+int redis_cmd_info(struct redis *r)
+{
+	struct pbft_store *st = r->op->st;
+	struct pbft_limit limit;
+	u64 keys, expiring;
+
+	if (r->op->read)
+		return redis_stop(r, REDIS_ORDER);
+	return redis_count(r, &keys) ?: redis_count_expiring(r, &expiring) ?:
+	       pbft_apply_limit(st, &limit) ?: redis_reply_array(r, 4) ?: redis_reply_int(r, keys) ?:
+	       redis_reply_int(r, expiring) ?: redis_reply_int(r, st->used) ?:
+	       redis_reply_int(r, limit.bytes ?: PBFT_STORE_MAP_DEFAULT);
 }
 
 int redis_cmd_watch(struct redis *r)

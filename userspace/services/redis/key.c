@@ -6,12 +6,14 @@
  * string. In the name, a leading zero byte is doubled, and the empty key becomes 00 01. The other
  * names that begin with a zero byte are thus free for internal records:
  *	00 80 name		struct record: metadata of an expiring key, a hash or a list
- *	00 81 be64 time, name	index of the expiring keys, by time
+ *	00 81 be64 time, name	index of the expiring keys, by time; one byte if 00 86 counts it
  *	00 82 be64 id		a deleted hash or list whose elements are not all removed yet
  *	00 83 be64 id, field	an element of a hash
  *	00 84 be64 id, be64 n	an element of a list
  *	00 85			struct counts
+ *	00 86			le64: the number of expiring keys, unless that is zero
  */
+#include <linux/unaligned.h>
 #include <stdio.h>
 #include "core/base/hash.h"
 #include "redis.h"
@@ -26,6 +28,7 @@ struct counts {
 } __packed;
 
 static const u8 counts_key[] = { 0, REDIS_COUNTS };
+static const u8 expiring_key[] = { 0, REDIS_EXPIRING };
 
 const char *redis_type_name(enum redis_type type)
 {
@@ -67,6 +70,7 @@ static int refused(struct redis *r, int ret)
 		return ret < 0 ? ret : 0;
 	if (r->op->written > PBFT_OP_WRITES_MAX)
 		return redis_stop(r, REDIS_WRITES);
+	r->full = true;
 	return redis_error(r, "OOM the store is full: there is no room for this value");
 }
 
@@ -127,15 +131,47 @@ static int save_record(struct redis *r, struct redis_key *k)
 	return more ? redis_put(r, key, len, &rec, sizeof(rec)) : redis_delete(r, key, len);
 }
 
+int redis_count_expiring(struct redis *r, u64 *keys)
+{
+	MDB_val v;
+	const int err = pbft_op_get(r->op, expiring_key, sizeof(expiring_key), &v);
+
+	*keys = !err && v.mv_size == sizeof(__le64) ? get_unaligned_le64(v.mv_data) : 0;
+	return err == -ENOENT ? 0 : err;
+}
+
+static int count_expiring(struct redis *r, s64 change)
+{
+	__le64 value;
+	u64 keys;
+	const int err = redis_count_expiring(r, &keys);
+
+	if (err)
+		return err;
+	value = cpu_to_le64(keys + change);
+	return value ? redis_put(r, expiring_key, sizeof(expiring_key), &value, sizeof(value)) :
+		       redis_delete(r, expiring_key, sizeof(expiring_key));
+}
+
+/* Entries of the index from before cluster version 6 are empty, and are not counted. */
 static int write_expire(struct redis *r, const struct redis_key *k, bool present)
 {
 	u8 key[REDIS_ID_KEY + REDIS_NAME_MAX];
+	MDB_val counted;
 	u32 len;
+	int err;
 
 	if (!k->expire)
 		return 0;
 	len = expire_key(k, key);
-	return present ? redis_put(r, key, len, "", 0) : redis_delete(r, key, len);
+	if (!redis_sweeps(r))
+		return present ? redis_put(r, key, len, "", 0) : redis_delete(r, key, len);
+	if (present)
+		return redis_put(r, key, len, "\1", 1) ?: count_expiring(r, 1);
+	err = pbft_op_get(r->op, key, len, &counted);
+	if (err)
+		return err == -ENOENT ? 0 : err;
+	return redis_delete(r, key, len) ?: counted.mv_size ? count_expiring(r, -1) : 0;
 }
 
 /* ---- counts ---------------------------------------------------------------------- */
@@ -279,13 +315,19 @@ int redis_unlink_elements(struct redis *r, const struct redis_key *k)
 /* Remove all of a key's records but the main one, which the caller overwrites or removes. */
 static int delete_aux_records(struct redis *r, struct redis_key *k)
 {
+	struct pbft_store *st = r->op->st;
+	const u64 limit = st->limit;
 	u8 key[2 + REDIS_NAME_MAX];
 	int ret;
 
 	if (!k->more)
 		return 0;
+	/* This frees more than it writes, so a full store must not refuse it. */
+	if (redis_sweeps(r))
+		st->limit = U64_MAX;
 	ret = write_expire(r, k, false) ?: redis_unlink_elements(r, k) ?:
 	      redis_delete(r, key, record_key(k, key));
+	st->limit = limit;
 	k->more = false;
 	k->expire = 0;
 	k->id = 0;

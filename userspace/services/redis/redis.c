@@ -5,6 +5,7 @@
  */
 #include <linux/unaligned.h>
 #include <stdio.h>
+#include "store/format.h"
 #include "redis.h"
 
 /* Maximum number of arguments that fit in an operation. */
@@ -13,6 +14,8 @@
 #define SMALL_WORK	4096
 /* redis_work() counts each step of a scan as a lookup, so a READ gets more units than elsewhere. */
 #define READ_WORK	(2 * PBFT_READ_WORK)
+/* The bytes of dead data that are removed first for a command that finds the store full. */
+#define ROOM_MIN	4096
 
 struct command {
 	const char *name;
@@ -82,6 +85,14 @@ static int run(struct redis *r)
 {
 	const struct command *c = find_command(r->argv[0]);
 
+	if (c && c->run == redis_cmd_info) {
+		u32 version;
+		const int err = pbft_store_enabled_version(r->op->st, NULL, &version);
+
+		if (err)
+			return err;
+		c = version >= PBFT_SINCE_SWEEPS ? c : NULL;
+	}
 	if (!c)
 		return redis_error(r, "ERR unknown command '%.*s'", (int)min(r->argv[0].len, 100u),
 				   r->argv[0].s);
@@ -108,6 +119,39 @@ static int run_or_undo(struct redis *r, redis_command *fn)
 		err = pbft_store_op_rollback(st, &start);
 	pbft_store_op_end(st, &start);
 	return err ?: ret;
+}
+
+/*
+ * Like run_or_undo(). But if the store is full, remove dead data and try again, each time with twice
+ * as much room, until that exceeds what any command may write.
+ */
+static int run_with_room(struct redis *r, redis_command *fn)
+{
+	struct pbft_op *op = r->op;
+	const u64 written = op->written, budget = r->budget;
+	const size_t len = op->result.len;
+	const bool refused = op->st->refused;
+
+	for (u64 room = ROOM_MIN; ; room *= 2) {
+		const u64 used = op->st->used;
+		int ret, err;
+
+		r->full = false;
+		ret = run_or_undo(r, fn);
+		if (ret < 0 || !r->full || !redis_sweeps(r) || room > PBFT_OP_WRITES_MAX)
+			return ret;
+		err = redis_make_room(r, room);
+		if (err || (op->st->used == used && !r->has_dead))
+			return err ?: ret;
+		op->status = PBFT_ST_OK;
+		op->result.len = len;
+		op->written = written;
+		op->st->refused = refused;
+		r->budget = budget;
+		/* The batch may remove nothing more, but the next one will. */
+		if (op->st->used == used)
+			return redis_stop(r, REDIS_BUSY);
+	}
 }
 
 /* Replace line breaks and NULs, because a RESP error is one line and may quote the command. */
@@ -158,7 +202,7 @@ static const char *stop_error(const struct redis *r)
 static int execute_command(struct redis *r, bool atomic, bool alone)
 {
 	const size_t len = r->op->result.len;
-	const int ret = run_or_undo(r, run);
+	const int ret = run_with_room(r, run);
 
 	if (ret != STOP)
 		return ret;
@@ -303,10 +347,13 @@ static int execute(const struct pbft_service_ops *s, struct pbft_op *op)
 	};
 	const bool ours = op->len && *(const u8 *)op->data == PBFT_REDIS_OP;
 	int ret = op->read ? 0 : redis_clean(&r);
+	const u32 first_write = op->writes;
 
 	r.work_max = work_max(&r);
 	if (!ret)
-		ret = run_or_undo(&r, ours ? commands_op : redis_kv);
+		ret = ours ? run_or_undo(&r, commands_op) : run_with_room(&r, redis_kv);
+	if (!ret && !op->read)
+		ret = redis_clean_after(&r, op->writes - first_write);
 	pbft_op_budget(op)->work += redis_work(&r);
 	if (ret != STOP)
 		return ret;
@@ -319,4 +366,6 @@ const struct pbft_service_ops pbft_service_redis = {
 	.reads = true,
 	.confines = true,
 	.execute = execute,
+	.needs_sweep = redis_needs_sweep,
+	.sweep = redis_sweep,
 };

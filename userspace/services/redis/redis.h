@@ -10,6 +10,7 @@
 #define PBFT_SERVICES_REDIS_REDIS_H
 
 #include <errno.h>
+#include "lib/ops/cluster_versions.h"
 #include "lib/ops/redis_commands.h"
 #include "apply/service.h"
 
@@ -50,6 +51,8 @@ struct redis {
 	u64 budget;		/* what remains of REDIS_WORK_MAX */
 	/* Units of work (apply/budget.h) spent on hashing and matching, and the limit on all work. */
 	u64 computed, work_max;
+	bool has_dead;		/* the last removal of dead data may have left some */
+	bool full;		/* the store has had no room for the current command */
 	enum redis_stop_reason why;
 	char error[160];
 	char denial[PBFT_ROLE_REFUSAL_MAX];
@@ -57,6 +60,12 @@ struct redis {
 	u32 argc;		/* number of arguments, including the command name in argv[0] */
 	struct redis_str *argv;
 };
+
+/* Does this ordered operation follow the rules of cluster version 6? */
+static inline bool redis_sweeps(const struct redis *r)
+{
+	return r->op->st->apply->version >= PBFT_SINCE_SWEEPS;
+}
 
 /* The commands of lib/ops/redis_commands.h, grouped by the file that implements them. */
 typedef int redis_command(struct redis *r);
@@ -77,8 +86,8 @@ redis_command redis_cmd_lindex, redis_cmd_linsert, redis_cmd_llen, redis_cmd_lmo
 	redis_cmd_rpoplpush, redis_cmd_rpush, redis_cmd_rpushx;
 redis_command redis_cmd_dbsize, redis_cmd_del, redis_cmd_echo, redis_cmd_exists,
 	redis_cmd_expire, redis_cmd_expireat, redis_cmd_expiretime, redis_cmd_flushall,
-	redis_cmd_persist, redis_cmd_pexpire, redis_cmd_pexpireat, redis_cmd_pexpiretime,
-	redis_cmd_ping, redis_cmd_pttl, redis_cmd_rename, redis_cmd_renamenx,
+	redis_cmd_info, redis_cmd_persist, redis_cmd_pexpire, redis_cmd_pexpireat,
+	redis_cmd_pexpiretime, redis_cmd_ping, redis_cmd_pttl, redis_cmd_rename, redis_cmd_renamenx,
 	redis_cmd_scan, redis_cmd_time, redis_cmd_touch, redis_cmd_ttl, redis_cmd_type,
 	redis_cmd_unlink, redis_cmd_watch;
 
@@ -135,6 +144,7 @@ enum redis_record {
 	REDIS_FIELD,
 	REDIS_ITEM,
 	REDIS_COUNTS,
+	REDIS_EXPIRING,
 };
 
 #define REDIS_ID_KEY	10
@@ -212,6 +222,8 @@ int redis_set_expire(struct redis *r, struct redis_key *k, u64 expire);
 /* Rename @from, with its value and expiry, to @to. */
 int redis_move(struct redis *r, struct redis_key *from, struct redis_key *to);
 int redis_count(struct redis *r, u64 *keys);
+/* Count the keys whose expiry time was set from cluster version 6 on. */
+int redis_count_expiring(struct redis *r, u64 *keys);
 int redis_mark(struct redis *r, const struct redis_key *k, u8 mark[PBFT_REDIS_MARK]);
 
 /*
@@ -279,8 +291,18 @@ bool redis_scan_more(struct redis *r, struct redis_scan *s);
  */
 int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *pos, u32 len);
 int redis_scan_end(struct redis *r, struct redis_scan *s);
+
+/* ---- clean.c: removing dead data ------------------------------------------------- */
+
 /* Remove some expired keys, and some elements of deleted hashes and lists. */
 int redis_clean(struct redis *r);
+/* Remove more of them after an operation that has written or deleted @writes records. */
+int redis_clean_after(struct redis *r, u32 writes);
+/* Remove them until @bytes are freed. r->has_dead then says whether there may be more. */
+int redis_make_room(struct redis *r, u64 bytes);
+/* The callbacks needs_sweep() and sweep() of struct pbft_service_ops. */
+int redis_needs_sweep(struct pbft_store *st, u64 time);
+int redis_sweep(struct pbft_op *op);
 /* Stop an unordered read if any key has an expiry time, because only ordered operations clean. */
 int redis_order_if_keys_expire(struct redis *r);
 
