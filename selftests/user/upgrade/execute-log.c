@@ -11,7 +11,7 @@
 #include "store/origin.h"
 #include "../../members/fixture.h"
 
-#ifdef RELEASED
+#ifdef BEFORE_0_4_0
 #define pbft_apply_batch	pbft_store_apply
 #define pbft_apply_read		pbft_store_read
 #endif

@@ -11,7 +11,7 @@ seed=${SEED:-$(date +%s)}
 
 same() { python3 -B "$here/same_results.py" ./execute-log "$bin/execute-log" "$seed" "$@"; }
 
-# build_old [FLAG]: link execute-log.c with the objects of the released daemon.
+# build_old [FLAG...]: link execute-log.c with the objects of the released daemon.
 build_old()
 {
 	top=${old%/build/bin}
@@ -19,13 +19,13 @@ build_old()
 	flock "$top.lock" \
 		find "$top/build/obj" -name '*.o' ! -path '*/userspace/tools/*' ! -path '*/userspace/gateway/*' \
 		-exec ar qcsT old.a {} + &&
-		cc -D_GNU_SOURCE -DRELEASED "$@" -I"$top/userspace/include" -I"$top/uapi" -I"$top/kmod" \
+		cc -D_GNU_SOURCE "$@" -I"$top/userspace/include" -I"$top/uapi" -I"$top/kmod" \
 			-I"$top/userspace" -o execute-log "$here/execute-log.c" \
 			"$top/selftests/members/fixture.c" old.a -llmdb -linih -lcrypto -lseccomp -lpthread -lm
 }
 
 build_release 0.1.0c || skip_all "this tree has no history"
-build_old -DRELEASE_0_1_0C || bail "execute-log.c cannot be built with the release"
+build_old -DBEFORE_0_4_0 -DRELEASE_0_1_0C || bail "execute-log.c cannot be built with the release"
 diag "SEED=$seed"
 check "all operations, votes and changes of roles, before and after a restore" same mixed
 check "a full store, in state format 1" same full
@@ -34,11 +34,11 @@ check "the service kv" same kv
 check "plain operations on the service redis" same redis
 check "the comparison fails once version 3 is enabled" exits 1 'the releases differ' same switched
 
-{ build_release 0.2.0 && build_old; } || bail "execute-log.c cannot be built with 0.2.0"
+{ build_release 0.2.0 && build_old -DBEFORE_0_4_0; } || bail "execute-log.c cannot be built with 0.2.0"
 check "version 3: all operations, before and after a restore" same mixed 3
 check "version 3: large deletions and a long lease" same deferred 3
 
-{ build_release 0.3.0 && build_old; } || bail "execute-log.c cannot be built with 0.3.0"
+{ build_release 0.3.0 && build_old -DBEFORE_0_4_0; } || bail "execute-log.c cannot be built with 0.3.0"
 check "version 4: all operations, before and after a restore" same mixed 4
 check "version 4: large deletions and a long lease" same deferred 4
 

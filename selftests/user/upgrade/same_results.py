@@ -8,7 +8,7 @@ import tempfile
 from collections import Counter
 from struct import pack, unpack
 
-from random_ops import REQUESTS, Operations, delete, put, string, txn
+from random_ops import REQUESTS, SPARSE, Operations, delete, put, string, txn
 
 VOTER_IDS = 0x7ffd0000 + 64  # pbft_limit_id() of the first epoch
 NO_ANSWER = b"\xff"
@@ -145,7 +145,10 @@ def mixed(pair: Pair) -> None:
     pair.send(b"s")
     pair.run(500)
     assert pair.ops.revision > (10**12 if pair.version else 10**15) and pair.clock > 20000
-    assert pair.succeeded == {*range(5, 12), *range(16, 22)}, pair.succeeded
+    bulk = pair.version >= 5
+    known = {*range(5, 12), *range(16, 25 if bulk else 22)}
+    assert {opcode & ~SPARSE for opcode in pair.succeeded} == known, pair.succeeded
+    assert any(opcode & SPARSE for opcode in pair.succeeded) == bulk, pair.succeeded
 
 
 def full(pair: Pair) -> None:
