@@ -150,7 +150,5 @@ check_is "only the new operator's key is left" "$(ctl members </dev/null | grep 
 retry 300 read_all
 check_is "the restored cluster lacks that key" "$(client get later 2>&1)" ''
 check_is "it has the replicas of the manifest" "$(members)" "$(voters 0 1 2 4)"
-cat <&3 >remaining
-turn_to 'From the manifest of 0.3.0'
-check "the page's other commands are those of old-manifest.sh" cmp remaining commands
+check "the page has no further command" sh -c '! read -r line' <&3
 end_test

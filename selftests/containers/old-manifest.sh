@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # A cluster with the manifest, the commands and the programs of 0.3.0 moves to those of this tree,
-# as Documentation/operate/containers.rst describes. A client writes through the gateways meanwhile.
+# as Documentation/internals/old-releases.rst describes. A client writes through the gateways.
 # shellcheck source=selftests/containers/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -37,7 +37,7 @@ quiet kubectl patch statefulset/pbft -p '{"spec": {"updateStrategy": {"rollingUp
 	within 600 has_events 2 'ready pbft-3' && all_ready && writes_go_on
 ok $? "the old manifest runs the new image" || give_up "it does not"
 
-turn_to 'From the manifest of 0.3.0'
+turn_to 'From the manifest of 0.3.0' internals/old-releases.rst
 follow 'status deployment'
 check "the old gateways end cleanly" within 300 has_events 2 'exit-0 pbft-etcd-.*'
 follow n=3
