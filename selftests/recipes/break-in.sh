@@ -34,7 +34,7 @@ before()
 	# A finding is exit status 4.
 	'pbftctl doctor') line='command pbftctl doctor || [ $? = 4 ]' ;;
 	'pbftctl invite '*) check "m3 is still the $role" m3_has_role ;;
-	'agree forget '*) check "m3 has kept its private key" within 120 on m3 "grep -q 'keeps its key' /run/pbft@r.log" ;;
+	'pbftctl apply forget '*) check "m3 has kept its private key" within 120 on m3 "grep -q 'keeps its key' /run/pbft@r.log" ;;
 	esac
 	writes_go_on || bail "the application cannot write"
 }

@@ -18,7 +18,7 @@ on m3 'systemctl stop pbft@r && rm -r /var/lib/pbft/r && systemctl start pbft@r'
 follow operate/replace.rst 'A machine that has lost its disk'
 pbftctl invite m2 --replace m5 >messages 2>&1 && rm cluster/m2.bundle &&
 	! pbftctl invite m2 --replace m5 >messages 2>&1 && grep -q 'still pending' messages &&
-	grep 'change drop' "$USER_TEST/Documentation/operate/replace.rst" | sh -e >messages 2>&1 &&
+	grep 'apply drop' "$USER_TEST/Documentation/operate/replace.rst" | sh -e >messages 2>&1 &&
 	pbftctl invite m2 --replace m5 >messages 2>&1
 ok $? "an invitation whose bundle is lost is withdrawn and repeated" messages
 on m1 systemctl stop pbft@r

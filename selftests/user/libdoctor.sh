@@ -34,7 +34,7 @@ advised() { sed -n "s/.*\"\\($1[^\"]*\\)\".*/\\1/p" found | head -n 1; }
 
 # follow_change [SED]: make the change that doctor has advised, after editing it with this script
 # shellcheck disable=SC2046,SC2120 # the words of a step; most changes need no edit
-follow_change() { agree $(advised 'pbftctl change' | sed "s/pbftctl change//; ${1-}") 2>warnings; }
+follow_change() { agree $(advised 'pbftctl apply' | sed "s/pbftctl apply//; ${1-}") 2>warnings; }
 
 # with_fault FAULT COMMAND...: the daemons that the command starts have a fault of faulty-daemon.c
 with_fault()

@@ -307,10 +307,10 @@ static int open_member(struct daemon *d, struct pbft_node_config *p)
 			 pbft_is_voter(p) && !d->backend;
 	if (!p->no_endpoint)
 		return rc;
-	pbft_log(LOG_ERR, "%s; this replica does not vote until it can listen there. To give it another address, run \"pbftctl change move ID ENDPOINT\"",
+	pbft_log(LOG_ERR, "%s; this replica does not vote until it can listen there. To give it another address, run \"pbftctl apply move MACHINE ENDPOINT\"",
 		 d->err);
 	pbft_activity_set(d->activity, PBFT_AWAITS_ENDPOINT,
-			  "replica %u does not run: %s.\n%s. To give it another address, run \"pbftctl change move %u ENDPOINT\".",
+			  "replica %u does not run: %s.\n%s. To give it another address, run \"pbftctl apply move %u ENDPOINT\".",
 			  p->self->id, d->err, rc == -EADDRINUSE ?
 			  "Stop the program that has this port, or this daemon if it is a second one with the same key" :
 			  "Give this machine its address back, or stop this daemon if the machine is a clone",

@@ -108,7 +108,7 @@ static const struct pbft_role *role_of(const struct pbft_node *client,
 	if (!was)
 		warn(o, label(client), role ?
 		     "has another key than in the snapshot, and keeps the role of its id" :
-		     "has a key that the snapshot's cluster did not serve, and is unrestricted until \"pbftctl change assign\" gives it a role");
+		     "has a key that the snapshot's cluster did not serve, and is unrestricted until \"pbftctl apply assign\" gives it a role");
 	return role;
 }
 

@@ -62,7 +62,7 @@ check "pbftctl change warns of a parameter that is set twice" grep -q 'Window=12
 check "pbftctl change refuses to write an invalid change" \
 	says 'the window must be a multiple' signed no set Window=17
 check "syncconf cannot restore a revoked client" \
-	says 'use pbftctl change to reconfigure' ctl syncconf ./db.0 old.conf
+	says 'use pbftctl apply to reconfigure' ctl syncconf ./db.0 old.conf
 
 signed absent "$(new_machine 4)" add 4 set Window=1024 set CheckpointInterval=64
 waiting() { wait_s=1 submit absent; members | grep -q 'change 2 waits for replicas 0, 1, 2, 3 and 4'; }

@@ -72,7 +72,7 @@ check "the advised rotation is accepted" within 120 ctl rotate-key m3 250
 for m in 1 2; do run $m; done
 check "it cures that" cured 0 generation
 votes 1 2 3
-check "doctor warns of the last generations" finds 0 generations 'pbftctl change rekey'
+check "doctor warns of the last generations" finds 0 generations 'pbftctl apply rekey'
 only generations
 check "the advised change is accepted" follow_change
 check "it cures that" cured 0 generations
@@ -105,7 +105,7 @@ print("bound", flush=True)
 signal.pause()' "$port" >log.other &
 	pids="$pids $!"
 	logs other bound && run 2
-	check "doctor reports the port that is in use" finds 2 endpoint 'change move 2 ENDPOINT'
+	check "doctor reports the port that is in use" finds 2 endpoint 'apply move 2 ENDPOINT'
 	check "the advised change is accepted" follow_change "s/ENDPOINT/$(machine 7)/"
 	check "the replica votes at its new address" votes 2
 else
@@ -116,12 +116,12 @@ fi
 
 stop 3
 with_fault mtu:1399 run 3	# one byte less than Mtu
-check "doctor reports a path that drops large datagrams" finds 0 large 'change set Mtu=BYTES'
+check "doctor reports a path that drops large datagrams" finds 0 large 'apply set Mtu=BYTES'
 check "the advised change is accepted" follow_change s/BYTES/1200/
 check "the lower Mtu cures that" cured 0 large
 stop 3
 with_fault delay:300 run 3
-check "doctor warns of a long delay" finds 0 delay 'change set Timeout=TIME'
+check "doctor warns of a long delay" finds 0 delay 'apply set Timeout=TIME'
 check "the advised change is accepted" follow_change s/TIME/8s/
 check "the longer Timeout cures that" cured 0 delay
 
@@ -158,7 +158,7 @@ paused()
 changes_views()
 {
 	agree set Timeout=20ms set Heartbeat=50ms rekey 2>warnings && votes 0 1 2 3 &&
-		paused has_finding 0 views 'change set Timeout=TIME'
+		paused has_finding 0 views 'apply set Timeout=TIME'
 }
 
 keeps_view() { before=$(view) && paused lacks_finding 0 views && [ "$(view)" = "$before" ]; }

@@ -127,7 +127,7 @@ stop 9
 follow_invite 6
 check "the advised replacement votes" votes 6
 check "no voter is silent then" cured 0 '\(setting\|silent\)'
-check "doctor advises forgetting the replaced machine" finds 0 standby 'change forget 4'
+check "doctor advises forgetting the replaced machine" finds 0 standby 'apply forget 4'
 follow_change
 check "nothing is wrong after that" well 0
 
@@ -150,6 +150,6 @@ check "doctor reports a replica that contradicts itself" \
 stop evil
 follow_invite 7
 check "the advised replacement of that replica votes" votes 7
-finds 0 standby 'change forget 4' && follow_change
+finds 0 standby 'apply forget 4' && follow_change
 check "nothing is wrong after that replacement" well 0
 done_testing

@@ -90,9 +90,9 @@ const char *method_advice(const char *path)
 		{ "snapshot", ": run \"pbftctl snapshot save\" on a replica's machine" },
 		{ "hash", ": the replicas compare their states themselves, and \"pbftctl doctor\" shows the result" },
 		{ "leader", ": run \"pbftctl step-down\" on the primary's machine" },
-		{ "member", ": change the replicas with \"pbftctl invite\" or \"pbftctl change\"" },
+		{ "member", ": change the replicas with \"pbftctl invite\" or \"pbftctl apply\"" },
 		{ "downgrade", ": the cluster version never falls; \"pbftctl members\" shows it" },
-		{ "auth", ": a gateway has the role of its key; manage keys and roles with \"pbftctl change\"" },
+		{ "auth", ": a gateway has the role of its key; manage keys and roles with \"pbftctl apply\"" },
 	};
 	const char *advice = "";
 

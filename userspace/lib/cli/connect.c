@@ -46,7 +46,8 @@ bool login_cluster(struct login *l, struct pbft_cluster **cluster)
 
 bool login_key(struct login *l)
 {
-	l->key_file = pbft_find_client_key(l->key_file, "-k FILE", l->error, sizeof(l->error));
+	l->key_file = pbft_find_client_key(l->key_file, l->cluster_file, "-k FILE", l->error,
+					   sizeof(l->error));
 	return l->key_file && !pbft_key_load(l->key_file, false, l->key, l->error, sizeof(l->error));
 }
 

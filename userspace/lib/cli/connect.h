@@ -28,10 +28,10 @@ const char *parse_login_id(void *login, const char *text);
 
 #define LOGIN_HELP \
 "  -c, --cluster FILE   the cluster file; default: $PBFT_CLUSTER, else\n" \
-"                       " PBFT_CONF_DIR "/cluster.conf\n" \
+"                       " PBFT_CONF_DIR "/cluster.conf, else " DEFAULT_DIRECTORY "/cluster.conf\n" \
 "  -i, --id ID          the client's id or name; default: that of the key\n" \
 "  -k, --key FILE       the client's private key; default: $PBFT_KEY, else\n" \
-"                       " PBFT_CONF_DIR "/client.key\n"
+"                       " PBFT_CONF_DIR "/client.key, else that beside the cluster file\n"
 
 /* Set @l->id to that of the client @l->name. Return false with a message in @l->error. */
 bool login_by_name(struct login *l, const struct pbft_cluster *cluster);

@@ -1,41 +1,97 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <errno.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "default_paths.h"
 
-static const char *find(const char *what, const char *given, const char *option,
-			const char *variable, const char *path, char *err, size_t errlen)
-{
-	const char *named = getenv(variable);
+#define DIRECTORY_FILE	DEFAULT_DIRECTORY "/cluster.conf"
 
-	if (given)
-		return given;
-	if (named && *named) {
-		if (!access(named, F_OK))
-			return named;
-		snprintf(err, errlen, "the environment variable %s names %s: %s", variable, named, strerror(errno));
-		return NULL;
-	}
-	/* If the file exists but is unreadable, the code that opens it reports the error. */
-	if (!access(path, F_OK) || (errno != ENOENT && errno != ENOTDIR))
+static const char directory_file[] = DIRECTORY_FILE;
+
+/* If the file exists but is unreadable, the code that opens it reports the error. */
+static const char *existing(const char *path)
+{
+	return !access(path, F_OK) || (errno != ENOENT && errno != ENOTDIR) ? path : NULL;
+}
+
+static bool is_set(const char *variable)
+{
+	const char *value = getenv(variable);
+
+	return value && *value;
+}
+
+static const char *named_by(const char *variable, char *err, size_t errlen)
+{
+	const char *path = getenv(variable);
+
+	if (!access(path, F_OK))
 		return path;
-	snprintf(err, errlen, "no %s: %s was not given, %s is not set, and %s does not exist", what,
-		 option, variable, path);
+	snprintf(err, errlen, "the environment variable %s names %s: %s", variable, path, strerror(errno));
 	return NULL;
+}
+
+/* In a shared place such as /tmp, another user could otherwise redirect our requests. */
+const char *pbft_directory_cluster(void)
+{
+	struct stat sb;
+
+	if (stat(DEFAULT_DIRECTORY, &sb) || (sb.st_uid && sb.st_uid != geteuid()))
+		return NULL;
+	return existing(directory_file);
+}
+
+const char *pbft_find_beside(char path[PATH_MAX], const char *file, const char *name)
+{
+	const char *slash = file ? strrchr(file, '/') : NULL;
+
+	if (!file)
+		return NULL;
+	snprintf(path, PATH_MAX, "%.*s%s", slash ? (int)(slash + 1 - file) : 0, file, name);
+	return access(path, F_OK) ? NULL : path;
+}
+
+static const char *advice(void)
+{
+	if (existing(directory_file))
+		return DIRECTORY_FILE " belongs to another user, and is used only if you name it";
+	if (!access("cluster.conf", F_OK))
+		return "name the cluster.conf of this directory if you mean that";
+	return "run this where pbftctl init has written ./" DEFAULT_DIRECTORY ", or install a client's bundle with pbftctl join";
 }
 
 const char *pbft_find_cluster(const char *given, const char *option, char *err, size_t errlen)
 {
-	return find("cluster file", given, option, "PBFT_CLUSTER", PBFT_CONF_DIR "/cluster.conf",
-		    err, errlen);
+	const char *path;
+
+	if (given || is_set("PBFT_CLUSTER"))
+		return given ?: named_by("PBFT_CLUSTER", err, errlen);
+	path = existing(PBFT_CONF_DIR "/cluster.conf") ?: pbft_directory_cluster();
+	if (!path)
+		snprintf(err, errlen, "no cluster file: %s was not given, PBFT_CLUSTER is not set, and " PBFT_CONF_DIR "/cluster.conf does not exist; %s",
+			 option, advice());
+	return path;
 }
 
-const char *pbft_find_client_key(const char *given, const char *option, char *err, size_t errlen)
+const char *pbft_find_client_key(const char *given, const char *cluster_file, const char *option,
+				 char *err, size_t errlen)
 {
-	return find("private key", given, option, "PBFT_KEY", PBFT_CONF_DIR "/client.key", err,
-		    errlen);
+	static char neighbour[PATH_MAX];
+	const char *beside, *path;
+
+	if (given || is_set("PBFT_KEY"))
+		return given ?: named_by("PBFT_KEY", err, errlen);
+	beside = pbft_find_beside(neighbour, cluster_file, "client.key");
+	if (beside && cluster_file == directory_file)
+		return beside;
+	path = existing(PBFT_CONF_DIR "/client.key") ?: beside;
+	if (!path)
+		snprintf(err, errlen, "no private key: %s was not given, PBFT_KEY is not set, and " PBFT_CONF_DIR "/client.key does not exist; \"pbftctl invite NAME --client\" makes a client's key",
+			 option);
+	return path;
 }

@@ -256,7 +256,7 @@ bool pbft_names_client(const char *word);
 /* Compare two struct pbft_node by id, for qsort(). */
 int pbft_node_by_id(const void *a, const void *b);
 
-#define PBFT_LIVE_TEXT	"a cluster file with an [Admin] section is read when pbftd starts and is never reloaded; use pbftctl change to reconfigure the running cluster"
+#define PBFT_LIVE_TEXT	"a cluster file with an [Admin] section is read when pbftd starts and is never reloaded; use pbftctl apply to reconfigure the running cluster"
 
 /*
  * Check that nobody has pasted the private key of replica @self as a PublicKey into the new cluster

@@ -69,6 +69,8 @@ int pbft_change_verify(const struct pbft_change *ch, const struct pbft_cluster *
 /* ---- steps.c: applying a change ------------------------------------------------------ */
 
 const struct pbft_step_kind *pbft_step_kind(const char *name);
+/* Return the kinds of steps one by one, and NULL after the last. */
+const struct pbft_step_kind *pbft_step_kind_at(size_t i);
 /* Return the cluster version that the steps of @ch need. */
 u32 pbft_change_version(const struct pbft_change *ch);
 /*

@@ -286,7 +286,7 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 	 * automatic replacement of an unreachable voter; that replacement starts again afterwards.
 	 */
 	if (!drops && m->next && !m->is.next.replaces)
-		return pbft_refusal(why, "change %u is still pending: wait for it, or cancel it with \"pbftctl change drop\"", m->now->change);
+		return pbft_refusal(why, "change %u is still pending: wait for it, or cancel it with \"pbftctl apply drop\"", m->now->change);
 	return 0;
 }
 

@@ -44,7 +44,7 @@ static void warn_if_edited(const struct pbft_node_config *p, const struct pbft_c
 	const char *line = text && own ? first_difference(text, own) : NULL;
 
 	if (line)
-		pbft_log(LOG_WARNING, "%s was edited (first changed line: \"%.*s\"), but edits have no effect: the daemon uses its own copy, %s/cluster.conf, which only \"pbftctl change\" modifies",
+		pbft_log(LOG_WARNING, "%s was edited (first changed line: \"%.*s\"), but edits have no effect: the daemon uses its own copy, %s/cluster.conf, which only \"pbftctl apply\" modifies",
 			 p->o->user.cluster_path, (int)strcspn(line, "\n"), line, p->dir);
 	free(text);
 	free(own);

@@ -155,7 +155,7 @@ static int load_own(struct pbft_node_config *p)
 	p->founded = true;
 	if (is_edited(p->cluster, own)) {
 		pbft_cluster_close(own);
-		return refuse(p, -EINVAL, "%s: its Epoch was raised by hand: use pbftctl change, or a new database and journal",
+		return refuse(p, -EINVAL, "%s: its Epoch was raised by hand: use pbftctl apply, or a new database and journal",
 			      p->o->user.cluster_path);
 	}
 	p->own = own->cfg.cluster == p->cluster->cfg.cluster &&

@@ -36,6 +36,7 @@ static const struct command *const commands[] = {
 	&cmd_compact,
 	&cmd_found,
 	&cmd_members,
+	&cmd_apply,
 	&cmd_change,
 	&cmd_sign,
 	&cmd_submit,

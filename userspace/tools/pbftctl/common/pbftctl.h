@@ -9,14 +9,13 @@
 #include "lib/netlink/netlink.h"
 #include "lib/status/json.h"
 
-#define DEFAULT_DIRECTORY	"cluster"
-
 enum exit_status {
 	EXIT_OK = 0,
 	EXIT_FAILED = 1,
 	EXIT_USAGE = 2,
 	EXIT_TIMEOUT = 3,
 	EXIT_FINDINGS = 4,		/* the cluster works, but something is wrong */
+	EXIT_UNSIGNED = 4,		/* of apply: more administrators must sign */
 	EXIT_STALLED = 5,
 };
 
@@ -31,7 +30,7 @@ struct command {
 extern const struct command cmd_check, cmd_cluster, cmd_del, cmd_doctor, cmd_down, cmd_genconf,
 	cmd_genkey, cmd_journal, cmd_monitor, cmd_pubkey, cmd_recover, cmd_reload, cmd_rotate_key,
 	cmd_setconf, cmd_show, cmd_showconf, cmd_syncconf, cmd_top, cmd_trace, cmd_up, cmd_wait;
-extern const struct command cmd_change, cmd_found, cmd_members, cmd_sign, cmd_submit;
+extern const struct command cmd_apply, cmd_change, cmd_found, cmd_members, cmd_sign, cmd_submit;
 extern const struct command cmd_init, cmd_invite, cmd_join;
 extern const struct command cmd_compact, cmd_snapshot, cmd_step_down;
 
@@ -64,6 +63,8 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 /* Load the cluster file @path. Return 0, or an exit status after reporting the error. */
 int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 		 const char *path);
+/* If *@path is NULL, set it to the cluster file in the default locations. */
+int find_cluster_path(const struct command *cmd, const char **path);
 /* Load the cluster file of -c, or search the default locations if @path is NULL. */
 int find_cluster(const struct command *cmd, struct pbft_cluster *c, const char *path);
 /*

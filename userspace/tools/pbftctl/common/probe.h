@@ -73,7 +73,7 @@ static inline bool probe_has_admins(const struct probe *v)
 
 /*
  * Should a command ask as a client, given its arguments NAME and -c? It does so with -c, or if it
- * finds no replica but a cluster file, which it may enter into @l.
+ * finds no replica but a cluster file.
  */
 bool probes_as_client(const char *name, struct login *l);
 /* Like probe_begin(), as a client. Fill in the files that @l does not name. */

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The parts of a probe that need a client's key: see probe.h. */
-#include <unistd.h>
-
 #include "libpbft/querier.h"
 #include "probe.h"
-
-#define DEFAULT_FILE	DEFAULT_DIRECTORY "/cluster.conf"
 
 static bool is_set(const char *variable)
 {
@@ -14,31 +10,20 @@ static bool is_set(const char *variable)
 	return value && *value;
 }
 
-/* Is there a cluster file in the usual places, or else in the directory of pbftctl init? */
-static bool find_file(struct login *l)
-{
-	if (is_set("PBFT_CLUSTER") || pbft_find_cluster(NULL, "", l->error, sizeof(l->error)))
-		return true;
-	if (!access(DEFAULT_FILE, F_OK))
-		l->cluster_file = DEFAULT_FILE;
-	return l->cluster_file;
-}
-
 bool probes_as_client(const char *name, struct login *l)
 {
-	return l->cluster_file || (!name && no_replica_here() && find_file(l));
+	return l->cluster_file ||
+	       (!name && no_replica_here() &&
+		(is_set("PBFT_CLUSTER") || pbft_find_cluster(NULL, "", l->error, sizeof(l->error))));
 }
 
 /* Both init and join put the key beside the cluster file. */
 static void find_key(struct login *l)
 {
-	const char *slash = strrchr(l->cluster_file, '/');
 	static char path[PATH_MAX];
 
-	snprintf(path, sizeof(path), "%.*sclient.key", slash ? (int)(slash + 1 - l->cluster_file) : 0,
-		 l->cluster_file);
-	if (!l->key_file && !is_set("PBFT_KEY") && !access(path, F_OK))
-		l->key_file = path;
+	if (!l->key_file && !is_set("PBFT_KEY"))
+		l->key_file = pbft_find_beside(path, l->cluster_file, "client.key");
 }
 
 static int querier_failed(const struct probe *v, int rc)

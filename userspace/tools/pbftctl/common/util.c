@@ -99,12 +99,17 @@ int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 	return 0;
 }
 
-int find_cluster(const struct command *cmd, struct pbft_cluster *c, const char *path)
+int find_cluster_path(const struct command *cmd, const char **path)
 {
 	char err[512];
 
-	path = pbft_find_cluster(path, "-c FILE", err, sizeof(err));
-	return path ? load_cluster(cmd, c, path) : usage_error(cmd, "%s", err);
+	*path = pbft_find_cluster(*path, "-c FILE", err, sizeof(err));
+	return *path ? 0 : usage_error(cmd, "%s", err);
+}
+
+int find_cluster(const struct command *cmd, struct pbft_cluster *c, const char *path)
+{
+	return find_cluster_path(cmd, &path) ?: load_cluster(cmd, c, path);
 }
 
 int print_file(const struct command *cmd, const char *name, char *text)

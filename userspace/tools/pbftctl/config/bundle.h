@@ -7,9 +7,9 @@
 #ifndef PBFT_TOOLS_PBFTCTL_CONFIG_BUNDLE_H
 #define PBFT_TOOLS_PBFTCTL_CONFIG_BUNDLE_H
 
+#include "lib/cli/machine_names.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
-#define DEFAULT_PORT	"7000"
 #define DEFAULT_RETAIN	"1h"
 #define SERVICE_MAX	256
 #define ENDPOINT_MAX	160

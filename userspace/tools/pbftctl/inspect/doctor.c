@@ -33,9 +33,6 @@ void finding(struct doctor *d, enum severity level, const char *code, u32 replic
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	text[0] = toupper(text[0]);
-	if (strstr(strchrnul(text, '\n'), "\"pbftctl change"))
-		snprintf(text + strlen(text), sizeof(text) - strlen(text),
-			 " A change takes effect after pbftctl sign and pbftctl submit.");
 	put_string(o, "severity", severities[level]);
 	put_string(o, "code", code);
 	if (replica != WHOLE_CLUSTER)

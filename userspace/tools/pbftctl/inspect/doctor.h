@@ -29,7 +29,7 @@ struct doctor {
 	struct login *login;
 	bool key_given;			/* by -k, so that no application uses that key */
 	const char *operation;		/* the value of --operation, or NULL */
-	bool admins;			/* only pbftctl change can alter the cluster file */
+	bool admins;			/* only pbftctl apply can alter the cluster file */
 
 	/* All daemons' reports, or NULL if the local daemon has not answered. */
 	struct pbft_daemon_health *daemons;
@@ -91,7 +91,7 @@ void finding(struct doctor *d, enum severity level, const char *code, u32 replic
 #define SAME_FILE	"Give all replicas the same cluster file, and restart the one that had another. Only if it then refuses its journal, and the cluster works without it, move that journal away and start it without --genesis."
 /* How a key of [Cluster] is set on all nodes. @setting is a literal, such as "Mtu=BYTES". */
 #define SET_BY(d, setting) \
-	((d)->admins ? "with \"pbftctl change set " setting "\"" : "in the cluster file of each node")
+	((d)->admins ? "with \"pbftctl apply set " setting "\"" : "in the cluster file of each node")
 
 #define REPLACEMENT_MAX	160
 /* The advice for replica @id after it has been taken down, because its key cannot be trusted. */

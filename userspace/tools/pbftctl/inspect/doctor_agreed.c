@@ -31,7 +31,7 @@ static void check_retention(struct doctor *d, u64 voters)
 	const __le64 wanted = ours->retain ?: ours->retain_option;
 	const u64 without = daemons_with(d, PBFT_DF_NO_RETAIN);
 	const char *remedy = d->admins && le32_to_cpu(ours->version) >= PBFT_SINCE_NAMES ?
-		"Let the cluster decide, with \"pbftctl change set Retain=1h\" or Retain=forever. Or restart" :
+		"Let the cluster decide, with \"pbftctl apply set Retain=1h\" or Retain=forever. Or restart" :
 		"Restart";
 
 	if (without)
@@ -45,7 +45,7 @@ static void check_retention(struct doctor *d, u64 voters)
 			continue;
 		if (ours->retain)
 			finding(d, NOTE, "retain-ignored", id,
-				"Replica %u has --retain %s, but the cluster's Retain = %s decides how much history is kept.\nRemove the option, or use \"pbftctl change set Retain=%s\".",
+				"Replica %u has --retain %s, but the cluster's Retain = %s decides how much history is kept.\nRemove the option, or use \"pbftctl apply set Retain=%s\".",
 				id, RETENTION(option), RETENTION(wanted), RETENTION(option));
 		else
 			finding(d, WARNING, "retain-differs", id,
@@ -83,5 +83,5 @@ void doctor_agreed(struct doctor *d)
 	check_time(d);
 	if (daemon_has(d, d->s->self, PBFT_DF_EMPTY_ROLE))
 		finding(d, NOTE, "empty-role", WHOLE_CLUSTER,
-			"A client has a role without a rule, so it may do nothing; pbftctl members shows which.\nAdd a rule with \"pbftctl change allow ROLE write PREFIX\".");
+			"A client has a role without a rule, so it may do nothing; pbftctl members shows which.\nAdd a rule with \"pbftctl apply allow ROLE write PREFIX\".");
 }

@@ -20,7 +20,7 @@ static void check_standbys(struct doctor *d, const struct pbft_cluster *c)
 	for (u32 id = c->n_replicas; id < pbft_cluster_members(c); id++) {
 		if (!(answered & BIT_ULL(id))) {
 			finding(d, WARNING, "standby", id,
-				"The standby, replica %u at %s, sends this machine no report by TCP.\nStart pbftd there and check the firewall, or remove it with \"pbftctl change forget %u\".",
+				"The standby, replica %u at %s, sends this machine no report by TCP.\nStart pbftd there and check the firewall, or remove it with \"pbftctl apply forget %u\".",
 				id, MACHINE(c, id), id);
 			continue;
 		}

@@ -70,7 +70,7 @@ static const struct {
 	{ PBFT_DF_CONF_EDITED, WARNING, "cluster-file",
 	  "has a cluster file that was edited, and differs from what it runs with",
 	  "Revert the edit, or apply it by a reload or a restart.",
-	  "Edits have no effect. Copy members/cluster.conf in its database's directory to that file, and use \"pbftctl change\"." },
+	  "Edits have no effect. Copy members/cluster.conf in its database's directory to that file, and use \"pbftctl apply\"." },
 	{ PBFT_DF_PROGRAM_CHANGED, WARNING, "program-file",
 	  "runs a service whose program was changed or removed on disk",
 	  "A restart would run other code. Put the program back, and give the new one to --next-service.", NULL },

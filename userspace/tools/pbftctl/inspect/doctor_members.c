@@ -136,7 +136,7 @@ static void check_standbys(struct doctor *d)
 			standby(d, id);
 		else if (unreachable & BIT_ULL(id))
 			finding(d, s->replaces ? PROBLEM : WARNING, "standby", id,
-				"The standby, replica %u at %s, does not answer by TCP, so it cannot replace a voter.\nStart pbftd there and check the firewall, or remove it with \"pbftctl change forget %u\".",
+				"The standby, replica %u at %s, does not answer by TCP, so it cannot replace a voter.\nStart pbftd there and check the firewall, or remove it with \"pbftctl apply forget %u\".",
 				id, s->of[id].endpoint, id);
 		else if (s->of[id].age != U64_MAX && d->elapsed >= PBFT_OVERDUE)
 			finding(d, WARNING, "standby", id,
@@ -167,7 +167,7 @@ static void check_membership(struct doctor *d)
 		const bool reported = d->reported & BIT_ULL(id);
 
 		finding(d, WARNING, "change", id,
-			"A membership change has waited %s for replica %u: %s.\nRemove that cause, or cancel the change with \"pbftctl change drop\".",
+			"A membership change has waited %s for replica %u: %s.\nRemove that cause, or cancel the change with \"pbftctl apply drop\".",
 			duration_text(waited).s, id, !reported ? "its daemon does not report" :
 			why->age ? LINE_TEXT(why) :
 			is_too_old(d, id) ? "its release is too old" : "it gives no reason");

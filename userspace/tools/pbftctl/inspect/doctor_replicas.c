@@ -183,7 +183,7 @@ static void check_misbehavior(struct doctor *d, u32 id)
 		finding(d, WARNING, "generations", id,
 			"Replica %u uses generation %u of its keys, and 255 is the last.\n%s.",
 			id, generation,
-			d->admins ? "Begin a new epoch with \"pbftctl change rekey\"" : "Plan a new Epoch");
+			d->admins ? "Begin a new epoch with \"pbftctl apply rekey\"" : "Plan a new Epoch");
 }
 
 static void check_replaced(struct doctor *d, u32 id)

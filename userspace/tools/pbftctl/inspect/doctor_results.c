@@ -201,7 +201,7 @@ static const char *open_client(struct doctor *d)
 
 	if (!d->v->health.works)
 		return "the cluster is stalled";
-	if (!l->key_file && !pbft_find_client_key(NULL, "", l->error, sizeof(l->error)))
+	if (!l->key_file && !pbft_find_client_key(NULL, NULL, "", l->error, sizeof(l->error)))
 		return "run pbftctl doctor on a machine that has a client's key; a replica's machine should have none";
 	if (!d->key_given && !shares)
 		return "the check needs -k FILE, with a client key that no application uses";

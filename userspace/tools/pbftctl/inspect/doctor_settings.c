@@ -138,7 +138,7 @@ static void check_inline_max(struct doctor *d)
 	if (cfg->inline_max < INIT_INLINE && cfg->batch_bytes >= 2 * INIT_INLINE &&
 	    pbft_reports_flag(d->s, any, PBFT_RPF_DURABLE))
 		finding(d, NOTE, "inline-max", WHOLE_CLUSTER,
-			d->admins ? FLUSHES "Run \"pbftctl change set InlineMax=%u\"." :
+			d->admins ? FLUSHES "Run \"pbftctl apply set InlineMax=%u\"." :
 			FLUSHES "Set InlineMax = %u in every cluster file when you next begin an epoch.",
 			cfg->inline_max, INIT_INLINE);
 }

@@ -26,7 +26,7 @@ static int take_keys(const struct command *cmd, struct pbft_cluster *c, const st
 	int rc = 0;
 
 	if (c->n_admins)
-		return failed(cmd, "the cluster has administrators already: see pbftctl change");
+		return failed(cmd, "the cluster has administrators already: see pbftctl apply");
 	if (!admins->count || admins->count > PBFT_ADMINS_MAX)
 		return usage_error(cmd, "--admin must be given 1 to %u times", PBFT_ADMINS_MAX);
 	if (!replicas[c->n_replicas - 1] || replicas[c->n_replicas])

@@ -88,8 +88,8 @@ static bool keeps_a_client(const struct pbft_cluster *before, const struct pbft_
 	return false;
 }
 
-int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
-		  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why)
+int lockout_check_signers(const struct pbft_change *ch, const struct key_proofs *proofs,
+			  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why)
 {
 	for (const struct pbft_node *a = after->admins; a < after->admins + after->n_admins; a++)
 		if (!pbft_cluster_admin(before, a->sign_key) && !has_signed(ch, proofs, a))
@@ -97,6 +97,14 @@ int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
 					    a->id);
 	if (!lockout_proven(ch, proofs, after))
 		return pbft_refusal(why, "an administrator who remains must also sign, to prove that the cluster can still be changed");
+	return 0;
+}
+
+int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
+		  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why)
+{
+	if (lockout_check_signers(ch, proofs, before, after, why))
+		return -EINVAL;
 	if (!keeps_a_client(before, after))
 		return pbft_refusal(why, "the change revokes all present clients: register the new client first, and submit the revocation with that client's key");
 	return 0;

@@ -56,6 +56,12 @@ static int open_client(struct connection *t)
 	return login_client(l, &t->file, NULL, &t->client) ? 0 : login_failed(t->cmd, l);
 }
 
+static int open_connection(struct connection *t)
+{
+	return find_cluster_path(t->cmd, &t->login.cluster_file) ?:
+	       find_with_admins(t->cmd, &t->file, t->login.cluster_file) ?: open_client(t);
+}
+
 /*
  * Parse the arguments and connect. @file receives the positional argument, or is NULL if the
  * command takes none. Only members has the first option, and only submit has the last two.
@@ -73,8 +79,7 @@ static int begin(struct connection *t, int argc, char **argv, const char **file)
 
 	t->deadline = now_ns() + ADMIN_TIMEOUT;
 	return parse_args(t->cmd, argc, argv, opts + !!file, ARRAY_SIZE(opts) - (file ? 1 : 2), file,
-			  !!file, !!file) ?:
-	       find_with_admins(t->cmd, &t->file, t->login.cluster_file) ?: open_client(t);
+			  !!file, !!file) ?: open_connection(t);
 }
 
 static int end(struct connection *t, int rc)
@@ -184,9 +189,10 @@ static const char *role(const struct pbft_members *m, u32 id)
 	return pbft_members_missed(m, clock_ns(CLOCK_REALTIME)) & BIT_ULL(id) ? "missing" : "voter";
 }
 
-static void print_as_json(const struct pbft_members *m)
+static void print_as_json(const struct pbft_members *m, struct json_object *begun)
 {
-	struct json_object *o = json_object_new_object(), *list = json_object_new_array();
+	struct json_object *o = json_object_get(begun) ?: json_object_new_object();
+	struct json_object *list = json_object_new_array();
 	const struct pbft_cluster *c = m->now;
 	char where[PBFT_ENDPOINT_TEXT_LEN];
 
@@ -214,13 +220,14 @@ static void print_as_json(const struct pbft_members *m)
 	print_json(o);
 }
 
-static int print_members(const struct pbft_members *m)
+/* @json has further fields for --json, or is NULL. */
+static int print_members(const struct pbft_members *m, struct json_object *json)
 {
 	const struct pbft_cluster *c = m->now;
 	char where[PBFT_ENDPOINT_TEXT_LEN];
 
 	if (wants_json) {
-		print_as_json(m);
+		print_as_json(m, json);
 		return 0;
 	}
 	printf("epoch %u, change %u: %u voters, %s; %u clients; %u of %u administrators sign\n",
@@ -249,7 +256,7 @@ static int run_members(const struct command *cmd, int argc, char **argv)
 
 	return end(&t, begin(&t, argc, argv, NULL) ?: fetch(&t) ?: fetch_version(&t) ?:
 		       (t.as_file ? print_file(cmd, "cluster_file", pbft_cluster_text(t.m.now)) :
-				    print_members(&t.m)));
+				    print_members(&t.m, NULL)));
 }
 
 /* ---- submit ---------------------------------------------------------------------------- */
@@ -401,31 +408,39 @@ static bool lowers_mtu(const struct connection *t, const struct pbft_change *ch,
 	return then->next && then->next->mtu < t->file.mtu;
 }
 
-static int run_submit(const struct command *cmd, int argc, char **argv)
+static int carry_out(struct connection *t, const struct pbft_change *ch, struct json_object *json)
 {
 	struct pbft_members then = { 0 };
+	bool own_key = false;
+	int rc = 0;
+
+	if (!lowers_mtu(t, ch, &then)) {
+		rc = simulate_change(t, ch, &then);
+		own_key = !rc && replaces_own_key(t, &then);
+	}
+	if (own_key)
+		rc = check_new_key(t, &then);
+	if (!rc)
+		warn_of_empty_roles(t->cmd, ch, &then);
+	if (!rc && t->dry_run)
+		rc = print_members(&(struct pbft_members){
+			.now = then.next ?: then.now, .rules = then.rules, .version = then.version,
+		}, json);
+	else if (!rc)
+		rc = (own_key ? submit_own_key(t, ch, &then) : submit_change(t, ch, &then)) ?:
+		     await_epoch(t, ch, &then) ?: print_members(&t->m, json);
+	pbft_members_free(&then);
+	return rc;
+}
+
+static int run_submit(const struct command *cmd, int argc, char **argv)
+{
 	struct connection t = { .cmd = cmd };
 	struct pbft_change ch = { 0 };
 	const char *file = NULL;
-	int rc = begin(&t, argc, argv, &file) ?: load_change(cmd, &ch, &t.proofs, file);
-	bool own_key = false;
+	const int rc = begin(&t, argc, argv, &file) ?: load_change(cmd, &ch, &t.proofs, file) ?:
+		       carry_out(&t, &ch, NULL);
 
-	if (!rc && !lowers_mtu(&t, &ch, &then)) {
-		rc = simulate_change(&t, &ch, &then);
-		own_key = !rc && replaces_own_key(&t, &then);
-	}
-	if (own_key)
-		rc = check_new_key(&t, &then);
-	if (!rc)
-		warn_of_empty_roles(cmd, &ch, &then);
-	if (!rc && t.dry_run)
-		rc = print_members(&(struct pbft_members){
-			.now = then.next ?: then.now, .rules = then.rules, .version = then.version,
-		});
-	else if (!rc)
-		rc = (own_key ? submit_own_key(&t, &ch, &then) : submit_change(&t, &ch, &then)) ?:
-		     await_epoch(&t, &ch, &then) ?: print_members(&t.m);
-	pbft_members_free(&then);
 	pbft_change_free(&ch);
 	return end(&t, rc);
 }
@@ -436,8 +451,7 @@ struct admin_session {
 	struct connection t;
 };
 
-int admin_open(struct admin_session **s, const struct command *cmd, const char *cluster_path,
-	       const char *client_key, u64 deadline)
+int admin_connect(struct admin_session **s, const struct command *cmd, const struct admin_options *o)
 {
 	struct connection *t;
 
@@ -446,9 +460,16 @@ int admin_open(struct admin_session **s, const struct command *cmd, const char *
 		return failed(cmd, "out of memory");
 	t = &(*s)->t;
 	t->cmd = cmd;
-	t->login = (struct login){ .cluster_file = cluster_path, .key_file = client_key };
-	t->deadline = deadline;
-	return find_with_admins(cmd, &t->file, cluster_path) ?: open_client(t) ?: fetch(t);
+	t->login = (struct login){ .cluster_file = o->cluster_file, .key_file = o->key_file };
+	t->new_key = o->new_key;
+	t->dry_run = o->dry_run;
+	t->deadline = o->deadline;
+	return open_connection(t);
+}
+
+int admin_fetch(struct admin_session *s)
+{
+	return fetch(&s->t);
 }
 
 const struct pbft_cluster *admin_cluster(const struct admin_session *s)
@@ -508,6 +529,17 @@ int admin_submit(struct admin_session *s, const char *admin_key, const char *ste
 	     submit_change(t, &ch, &then) ?: fetch(t);
 	pbft_members_free(&then);
 	pbft_change_free(&ch);
+	return rc;
+}
+
+int admin_carry_out(struct admin_session *s, const struct pbft_change *ch,
+		    const struct key_proofs *proofs, struct json_object *json)
+{
+	int rc;
+
+	s->t.proofs = *proofs;
+	rc = carry_out(&s->t, ch, json);
+	json_object_put(json);
 	return rc;
 }
 

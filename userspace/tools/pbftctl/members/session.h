@@ -14,10 +14,18 @@ struct admin_session;
 
 #define ADMIN_TIMEOUT	(180 * NSEC_PER_SEC)
 
-/* Connect to the cluster. The caller closes *@s even on failure. */
-int admin_open(struct admin_session **s, const struct command *cmd, const char *cluster_path,
-	       const char *client_key, u64 deadline);
-/* Return the cluster's current configuration. It is valid until the next admin_submit(). */
+/* These mean the same as the options of pbftctl submit. */
+struct admin_options {
+	const char *cluster_file, *key_file, *new_key;
+	bool dry_run;
+	u64 deadline;
+};
+
+/* Open a client. The caller closes *@s even on failure. */
+int admin_connect(struct admin_session **s, const struct command *cmd, const struct admin_options *o);
+/* Download the membership. */
+int admin_fetch(struct admin_session *s);
+/* Return the configuration that was downloaded, or NULL. It is valid until the next submission. */
 const struct pbft_cluster *admin_cluster(const struct admin_session *s);
 /* Like admin_cluster(), for the next epoch if a change is pending, and otherwise NULL. */
 const struct pbft_cluster *admin_pending(const struct admin_session *s);
@@ -30,6 +38,12 @@ int admin_version(struct admin_session *s, u32 *version);
  * @admin_key, and submit it. This does not wait for a new epoch.
  */
 int admin_submit(struct admin_session *s, const char *admin_key, const char *step);
+/*
+ * Do what pbftctl submit does with the signed change @ch. With --json, the members are added to
+ * @json, which is printed and freed.
+ */
+int admin_carry_out(struct admin_session *s, const struct pbft_change *ch,
+		    const struct key_proofs *proofs, struct json_object *json);
 void admin_close(struct admin_session *s);
 
 #endif /* PBFT_TOOLS_PBFTCTL_MEMBERS_SESSION_H */

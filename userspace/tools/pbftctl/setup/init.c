@@ -85,7 +85,7 @@ static int read_snapshot(struct init *in)
 	in->service = in->service ?: saved;
 	describe_import(stdout, &in->snapshot);
 	if (!in->snapshot.members.now && !in->snapshot.etcd.revision)
-		print_warning("the snapshot does not list its clients, because the saved cluster had no administrators or had only just begun: register them by pbftctl change");
+		print_warning("the snapshot does not list its clients, because the saved cluster had no administrators or had only just begun: register them by pbftctl apply");
 	return 0;
 }
 

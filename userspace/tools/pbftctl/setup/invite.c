@@ -101,15 +101,15 @@ static const struct pbft_node *member_at(const struct pbft_cluster *c, const cha
 
 static int find_voter(struct invite *v, const struct pbft_cluster *c, u64 *id)
 {
-	char endpoint[ENDPOINT_MAX];
 	const struct pbft_node *node;
+	char err[1024];
 
 	/* parse_value() would take the host name 1e1 for the id 10. */
 	if (!pbft_number_from_text(id, v->replace, PBFT_N_MAX)) {
-		if (complete_endpoint(v->cmd, endpoint, v->replace))
-			return EXIT_USAGE;
-		node = member_at(c, endpoint);
-		*id = node ? node->id : PBFT_N_MAX;
+		node = find_machine(c, v->replace, VOTING_MEMBER, err, sizeof(err));
+		if (!node)
+			return failed(v->cmd, "--replace names no voter: %s", err);
+		*id = node->id;
 	}
 	return *id < c->n_replicas ? 0 :
 	       failed(v->cmd, "--replace %s: no voter has this id or name: see pbftctl members",
@@ -234,7 +234,7 @@ static int invite_member(struct invite *v, struct admin_session *s)
 			      v->standby_at);
 	v->standby = node->id;
 	if (!strcmp(v->b.service, "mvcc") && !admin_cluster(s)->retain)
-		failed(v->cmd, "warning: the cluster has no setting Retain, so this machine does not vote to discard history unless you give its daemon the others' --retain; \"pbftctl change set Retain=TIME\" decides for all");
+		failed(v->cmd, "warning: the cluster has no setting Retain, so this machine does not vote to discard history unless you give its daemon the others' --retain; \"pbftctl apply set Retain=TIME\" decides for all");
 	if ((!v->add && !v->replace) ||
 	    is_promoted(s, node, v->replace ? &admin_cluster(s)->replicas[voter] : NULL))
 		return 0;
@@ -290,7 +290,7 @@ static void report(const struct invite *v)
 	if (v->add || v->replace)
 		printf("It becomes a voter if it joins within ten minutes; else repeat this command.\n");
 	if (v->replace)
-		printf("The replaced voter is then standby %u: remove it by \"pbftctl change forget %u\".\n",
+		printf("The replaced voter is then standby %u: remove it by \"pbftctl apply forget %u\".\n",
 		       v->standby, v->standby);
 }
 
@@ -328,7 +328,7 @@ static int register_client(struct invite *v, struct admin_session *s)
 
 	for (const struct pbft_node *old = c->clients; old < c->clients + c->n_clients; old++)
 		if (!old->removed && !strcmp(old->name, v->name))
-			failed(v->cmd, "warning: client %u has the name %s too, and its key stays valid until \"pbftctl change revoke %u\"",
+			failed(v->cmd, "warning: client %u has the name %s too, and its key stays valid until \"pbftctl apply revoke %u\"",
 			       old->id, v->name, old->id);
 	while (pbft_cluster_client(c, id))
 		id++;
@@ -371,7 +371,7 @@ static int invite_client(struct invite *v, struct admin_session *s)
 	const struct pbft_role *role = admin_role(s, v->client_id);
 
 	if (!rc && v->role && (!role || strcmp(role->name, v->role)))
-		return failed(v->cmd, "%s has the key of client %u, which lacks the role %s: choose another name, or use \"pbftctl change assign %u %s\"",
+		return failed(v->cmd, "%s has the key of client %u, which lacks the role %s: choose another name, or use \"pbftctl apply assign %u %s\"",
 			      v->bundle, v->client_id, v->role, v->client_id, v->role);
 	rc = rc ?: write_bundle(v, admin_cluster(s), BUNDLE_CLIENT);
 	if (!rc)
@@ -456,7 +456,10 @@ static int prepare(struct invite *v, const char *machine)
 
 static int open_session(struct invite *v, struct admin_session **s, u64 deadline)
 {
-	const int rc = admin_open(s, v->cmd, v->conf, v->client_key, deadline);
+	const struct admin_options o = {
+		.cluster_file = v->conf, .key_file = v->client_key, .deadline = deadline,
+	};
+	const int rc = admin_connect(s, v->cmd, &o) ?: admin_fetch(*s);
 
 	if (rc == EXIT_TIMEOUT)
 		failed(v->cmd, "if the client's key was rotated, copy the new one to %s", v->client_key);
@@ -499,9 +502,9 @@ const struct command cmd_invite = {
 	.summary = "Create the bundle that a machine uses to join a running cluster.",
 	.help =
 	"By default the machine becomes a standby. If changes need the signatures of more than\n"
-	"one administrator, use pbftctl change instead.\n"
+	"one administrator, use pbftctl apply instead.\n"
 	"  --client           register a client with a key of its own; MACHINE is any name\n"
-	"  --role ROLE        limit that client to what pbftctl change has allowed this role\n"
+	"  --role ROLE        limit that client to what pbftctl apply has allowed this role\n"
 	"  --replace VOTER    replace this voter, given by name or id, with the machine, which\n"
 	"                     may have the same name and port\n"
 	"  --add              add the machine as a voter\n"
