@@ -8,13 +8,16 @@
 
 /*
  * Return a progress marker of replica @id, which changes as long as it executes or fetches a state.
+ * A kernel replica keeps reporting that it fetches while its daemon, which has to do that, hangs.
  */
 static u64 mark(const struct pbft_health_query *v, u32 id)
 {
+	const bool fetches = pbft_reports_flag(v, id, PBFT_RPF_FETCHING) &&
+			     pbft_reports_flag(v, id, PBFT_RPF_BOUND) && !pbft_daemon_has_stalled(v, id);
+
 	if (!v->seen[id].is.authentic)
 		return 0;
-	return pbft_reports_flag(v, id, PBFT_RPF_FETCHING) && pbft_reports_flag(v, id, PBFT_RPF_BOUND) ?
-	       REPORTED(v, id, clock) : REPORTED(v, id, executed);
+	return fetches ? REPORTED(v, id, clock) : REPORTED(v, id, executed);
 }
 
 void pbft_detect_failures(struct pbft_manager *s, u64 now)
