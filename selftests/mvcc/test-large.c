@@ -79,7 +79,11 @@ static void long_keys(void)
 	ok(CALL(PBFT_MVCC_PUT, .key = LONG(600)) == PBFT_MVCC_LONG_KEY && !PUT("z", "") &&
 	   !CALL(PBFT_MVCC_RANGE, .key = LONG(600), .end = TEXT("zz")) && direct_response->count == 1,
 	   "before cluster version 3 a long key is refused, but a long bound works");
+	ok(strstr(pbft_mvcc_explain(direct.m, CALL(PBFT_MVCC_PUT, .key = LONG(600))), "500 bytes"),
+	   "the message has that cluster's limit");
 	pbft_store_enable_version(direct.st, 3);
+	ok(!strstr(pbft_mvcc_explain(direct.m, CALL(PBFT_MVCC_PUT, .key = LONG(5000))), "500"),
+	   "and only the present limit afterwards");
 	ok(!raw_delete(LONG(501), TEXT("")), "a truncated key is accepted while no long key is like it");
 	ok(!CALL(PBFT_MVCC_PUT, .key = longest, .value = LONG(sizeof(bytes))) &&
 	   !CALL(PBFT_MVCC_RANGE, .key = longest) &&

@@ -92,10 +92,12 @@ static void restart_truncated(struct mvcc_call *c)
 {
 	swap(c->encoded, c->truncated);
 	c->key_max = PBFT_MVCC_KEY_MAX;
-	if (c->encoded.w.out)
+	if (c->encoded.w.out) {
 		mvcc_call_restart(c);
-	else
-		mvcc_call_finish(c, PBFT_MVCC_LONG_KEY);
+		return;
+	}
+	c->task.m->old_limit = PBFT_MVCC_LONG_KEY;
+	mvcc_call_finish(c, PBFT_MVCC_LONG_KEY);
 }
 
 static void executed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
@@ -304,6 +306,7 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 		.done = done, .arg = arg, .slot = -1, .candidates.limit = m->memory_limit,
 		.key_max = PBFT_MVCC_LONG_KEY_MAX, .ahead.arena.limit = SIZE_MAX,
 	};
+	m->old_limit = 0;
 	if (rq->flags & PBFT_MVCC_PAGED) {
 		c->arena.limit = min_t(size_t, m->memory_limit, PAGED_LIMIT);
 		c->candidates.limit = c->arena.limit;

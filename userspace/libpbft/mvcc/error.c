@@ -6,13 +6,13 @@ static const char *const messages[] = {
 	[PBFT_MVCC_MALFORMED] = "the request is malformed",
 	[PBFT_MVCC_EMPTY_KEY] = "the key is empty",
 	[PBFT_MVCC_LONG_KEY] =
-		"the key is too long: the limit is 4096 bytes (500 before cluster version 3), and 17 fewer for the name of a lock",
+		"the key is too long: the limit is 4096 bytes, and 17 fewer for the name of a lock",
 	[PBFT_MVCC_TOO_LARGE] =
 		"the request is too large: the limit is 1.5 MiB (1572864 bytes) of values, plus 16 KiB for the rest of the request",
 	[PBFT_MVCC_TOO_MANY_OPS] =
-		"the transaction has too many operations: the limits are 1024 in a list or in one execution, 4096 in all (128 and 1024 before cluster version 4), and a depth of 32",
+		"the transaction has too many operations: the limits are 1024 in a list or in one execution, 4096 in all, and a depth of 32",
 	[PBFT_MVCC_TOO_MANY_KEYS] =
-		"the request covers too many keys: it may compare a million, and delete 16384 in all, apart from one large range (which needs cluster version 3)",
+		"the request covers too many keys: it may compare a million, and delete 16384 in all, apart from one large range",
 	[PBFT_MVCC_DUPLICATE_KEY] = "the transaction puts a key that it also puts or deletes elsewhere",
 	[PBFT_MVCC_KEY_NOT_FOUND] = "the key does not exist",
 	[PBFT_MVCC_COMPACTED] = "the revision has been compacted",
@@ -22,9 +22,18 @@ static const char *const messages[] = {
 	[PBFT_MVCC_LEASE_EXISTS] = "a lease with this id exists already",
 	[PBFT_MVCC_LEASE_TTL] = "the TTL is too large: the limit is 9000000000 seconds",
 	[PBFT_MVCC_LEASE_FULL] =
-		"the lease has too many keys: the limit is 16777216 (16384 before cluster version 3)",
+		"the lease has too many keys: the limit is 16777216",
 	[PBFT_MVCC_OTHER_SERVICE] = "the cluster does not run the service mvcc (pbftd --service mvcc)",
 	[PBFT_MVCC_DENIED] = PBFT_DENIED_TEXT "the client's role does not allow the request",
+};
+
+#define UPGRADED	" until the cluster's upgrade is finished: see pbftctl doctor"
+
+static const char *const messages_of_old_cluster[] = {
+	[PBFT_MVCC_LONG_KEY] = "the key is too long: the limit is 500 bytes" UPGRADED,
+	[PBFT_MVCC_TOO_MANY_OPS] =
+		"the transaction has too many operations: the limit is 1024 in one execution, and only 128 in a list and 1024 in all" UPGRADED,
+	[PBFT_MVCC_LEASE_FULL] = "the lease has too many keys: the limit is 16777216, and only 16384" UPGRADED,
 };
 
 const char *pbft_mvcc_strerror(int err)
@@ -47,6 +56,9 @@ const char *pbft_mvcc_strerror(int err)
 
 int mvcc_note_denial(struct pbft_mvcc *m, int err, const struct mvcc_reader *r)
 {
+	/* The client has checked a request against the present limits before it sent it. */
+	if (err == PBFT_MVCC_TOO_MANY_OPS || err == PBFT_MVCC_LEASE_FULL)
+		m->old_limit = err;
 	if (err == PBFT_MVCC_DENIED)
 		snprintf(m->denial, sizeof(m->denial), "%.*s", (int)r->left, r->p);
 	return err;
@@ -54,5 +66,7 @@ int mvcc_note_denial(struct pbft_mvcc *m, int err, const struct mvcc_reader *r)
 
 const char *pbft_mvcc_explain(const struct pbft_mvcc *m, int err)
 {
+	if (m && err && err == m->old_limit)
+		return messages_of_old_cluster[err];
 	return m && err == PBFT_MVCC_DENIED && *m->denial ? m->denial : pbft_mvcc_strerror(err);
 }

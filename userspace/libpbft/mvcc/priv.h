@@ -79,6 +79,7 @@ struct pbft_mvcc {
 	struct list_head wait_to_grow;
 
 	struct mvcc_watches *watches;	/* NULL until the first watch is opened */
+	int old_limit;		/* the error that a limit of an earlier cluster version has caused */
 	char denial[PBFT_ROLE_REFUSAL_MAX];	/* the reason for the latest PBFT_MVCC_DENIED */
 };
 
