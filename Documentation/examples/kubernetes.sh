@@ -29,8 +29,8 @@ expire()
 (
 	for replica; do
 		bundle=$(kubectl -n kpbft get secret "$replica" -o 'go-template={{.data.bundle | base64decode}}') &&
-			printf '%s\n' "$bundle" | sed '/^# Made at /d; 0,/^$/s//# Made at 1\n/' |
-			secret "$replica" --from-file=bundle=/dev/stdin || exit
+			bundle=$(printf '%s\n' "$bundle" | pbftctl expire -) &&
+			printf '%s\n' "$bundle" | secret "$replica" --from-file=bundle=/dev/stdin || exit
 	done
 )
 

@@ -90,7 +90,7 @@ run 1 genconf --replica ${reps%,*} --keys none && [ ! -e none ] &&
 ok $? "genconf refuses a cluster of three replicas"
 hint='a setting is written like Timeout=500ms, and man 5 pbft-cluster lists them'
 run 1 genconf --replica $reps --keys none --set Windov=3 && [ ! -e none ] &&
-	line_is err "pbftctl genconf: --set Windov=3: unknown key Windov in [Cluster]; $hint"
+	line_is err "pbftctl genconf: --set Windov=3: unknown key Windov in [Cluster] (did you mean \"Window\"?); $hint"
 ok $? "genconf refuses an unknown key in --set"
 run 1 genconf --replica $reps --keys none --set Mac=md5 && [ ! -e none ] &&
 	line_is err "pbftctl genconf: --set Mac=md5: Mac = md5: neither siphash128 nor hmac(...), cmac(...) or blake2...; $hint"
@@ -177,7 +177,7 @@ ok $? "journal verify reports a file that is too short"
 run 2 && run 2 nothing && run 0 help && run 0 --help
 ok $? "a missing or unknown command exits with status 2, and help with 0"
 sed -n 's/^  \([a-z-]*\) .*/\1/p' out >commands
-run 2 help nothing && line_is err "pbftctl: unknown command nothing"
+run 2 help nothing && line_is err "pbftctl: unknown command nothing; \"pbftctl help\" lists the commands"
 ok $? "help reports an unknown command"
 run 2 up x -zy && line_is err "pbftctl up: unknown option -z" &&
 	run 2 up x --genesis=s && line_is err "pbftctl up: --genesis=s: this option takes no value" &&

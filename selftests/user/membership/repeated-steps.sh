@@ -25,7 +25,7 @@ enter 3 missing
 check "a volume that has joined starts without its bundle" votes 3
 check "an empty one names the Secret" exits 1 Secret pbftctl join missing --dir empty --run
 
-sed -i 's/^# Made at .*/# Made at 1/' cluster/127*.bundle
+ctl expire cluster/127*.bundle
 cp -r cluster first
 empty_pod 3
 check "an old bundle rejoins a running cluster" votes 3

@@ -29,7 +29,7 @@ kind()
 
 kind "a client's id or name" "100 0x64 1e2 app 1K" "63 2147483648 -1" "pbft-kv -i" "pbft-bench --id" \
 	"pbft-redis -i" "pbft-etcd -i" "pbftctl trace --client"
-kind "a number" "10 0xa 1e1" "-1 1.5 x" "pbftd --self" "pbftd --generation" "pbft-kv --rev" \
+kind "a number" "10 0xa 1e1" "-1 1.5 x" "pbftd --generation" "pbft-kv --rev" \
 	"pbft-bench --depth" "pbftctl wait --seq" "pbftctl genconf --clients"
 kind "a small size" "1024 0x400 1K" "1M 1KB" "pbftd --null-reply" "pbftctl setconf --null-reply" \
 	"pbft-bench --value-size"

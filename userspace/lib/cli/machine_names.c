@@ -3,9 +3,10 @@
 #include <string.h>
 
 #include "machine_names.h"
+#include "values.h"
 
 /* A later one is a better match. */
-enum match { NO_MATCH, WITHOUT_DOMAIN, AT_OTHER_PORT, EXACT, MATCHES };
+enum match { NO_MATCH, WITHOUT_DOMAIN, AT_OTHER_PORT, FULL_MATCH, MATCHES };
 
 static enum match compare(const struct pbft_node *node, const char *name)
 {
@@ -15,7 +16,7 @@ static enum match compare(const struct pbft_node *node, const char *name)
 	if (!*name || strncasecmp(pbft_node_endpoint(endpoint, node), name, strlen(name)))
 		return NO_MATCH;
 	if (!*rest || !strcmp(rest, ":" DEFAULT_PORT))
-		return EXACT;
+		return FULL_MATCH;
 	if (rest == strrchr(endpoint, ':'))
 		return AT_OTHER_PORT;
 	return node->host[0] && *rest == '.' ? WITHOUT_DOMAIN : NO_MATCH;
@@ -54,4 +55,19 @@ const struct pbft_node *find_machine(const struct pbft_cluster *c, const char *n
 		snprintf(err, errlen, "%.100s matches several replicas, such as %s and %s: give one of these, or the id",
 			 name, pbft_node_endpoint(a, best), pbft_node_endpoint(b, rival));
 	return rival ? NULL : best;
+}
+
+bool find_replica_id(const struct pbft_cluster *c, const char *word, u32 *id, char *err, size_t errlen)
+{
+	const struct pbft_node *node;
+	u64 number;
+
+	if (!parse_value(&number, word, NUMBER(0, PBFT_N_MAX - 1))) {
+		*id = number;
+		return true;
+	}
+	node = find_machine(c, word, ANY_MEMBER, err, errlen);
+	if (node)
+		*id = node->id;
+	return node;
 }

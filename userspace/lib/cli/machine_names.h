@@ -16,5 +16,7 @@ enum member_kind { ANY_MEMBER, VOTING_MEMBER, STANDBY_MEMBER };
  */
 const struct pbft_node *find_machine(const struct pbft_cluster *c, const char *name,
 				     enum member_kind kind, char *err, size_t errlen);
+/* Set *@id to the replica that @word names by its id or its machine, or return false as above. */
+bool find_replica_id(const struct pbft_cluster *c, const char *word, u32 *id, char *err, size_t errlen);
 
 #endif /* PBFT_LIB_CLI_MACHINE_NAMES_H */

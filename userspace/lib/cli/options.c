@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "options.h"
+#include "suggest.h"
 
 /* What getopt_long() returns for a long option. OPT_FIRST + i stands for opts[i]. */
 enum { OPT_HELP = 256, OPT_VERSION, OPT_FIRST };
@@ -37,8 +38,25 @@ static const char *const habits[][2] = {
 	{ "--data-dir", "only replicas store data: see pbftctl join --dir" },
 	{ "--initial-cluster", "pbftctl init names the machines" },
 	{ "--endpoints", "the cluster file of -c names the replicas" },
-	{ "--metrics", "it belongs to pbftd, whose options follow -- in pbftctl join --run" },
+	{ "--metrics", "the gateways have --listen-metrics; this one belongs to pbftd, whose options follow -- in pbftctl join --run" },
 };
+
+static const char *similar_option(const struct command_line *cl, const char *arg)
+{
+	static char text[64];
+	char name[64];
+	struct suggestion s = { .typed = name };
+
+	arg += strspn(arg, "-");
+	snprintf(name, sizeof(name), "%.*s", (int)strcspn(arg, "="), arg);
+	for (int i = 0; i < cl->n_opts; i++)
+		suggest(&s, cl->opts[i].name);
+	if (!s.best)
+		return "";
+	snprintf(text, sizeof(text), "--%s", s.best);
+	s.best = text;
+	return did_you_mean(&s);
+}
 
 /* Explain why getopt_long() has returned '?' at the word @arg. */
 static void refuse_unknown(struct command_line *cl, const char *arg, const struct option *longs)
@@ -53,7 +71,7 @@ static void refuse_unknown(struct command_line *cl, const char *arg, const struc
 	for (size_t i = 0; i < sizeof(habits) / sizeof(*habits); i++)
 		if (!strncmp(arg, habits[i][0], strlen(habits[i][0])))
 			refuse(cl, "unknown option %.256s; %s", arg, habits[i][1]);
-	refuse(cl, "unknown option %.256s", arg);
+	refuse(cl, "unknown option %.256s%s", arg, similar_option(cl, arg));
 }
 
 static void take(struct command_line *cl, int index, const char *text)

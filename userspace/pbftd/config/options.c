@@ -8,6 +8,7 @@
 #include "services/exec/command.h"
 #include "services/exec/options.h"
 #include "lib/util/spin.h"
+#include "lib/cli/machine_names.h"
 #include "lib/cli/cli.h"
 
 static const char usage_text[] =
@@ -27,7 +28,7 @@ static const char usage_text[] =
 "  -u, --userspace         host the replica in this process\n"
 "  -c, --cluster FILE        the cluster file\n"
 "  -k, --key FILE            the replica's private key\n"
-"  -s, --self ID             the replica's id; default: the id that matches the key\n"
+"  -s, --self ID             the replica's id or machine; default: that of the key\n"
 "      --listen ADDRESS[:PORT]\n"
 "                            listen on this address instead of the replica's Endpoint,\n"
 "                            for example behind NAT\n"
@@ -53,7 +54,8 @@ static const char usage_text[] =
 "      --map-size SIZE     maximum total size of keys and values, counting 8 more\n"
 "                          bytes for each key; default 16G\n"
 "      --retain TIME       with mvcc: vote to discard history older than TIME, in hours\n"
-"                          if it has no unit; default 0, which keeps all history\n"
+"                          if it has no unit; the cluster's setting Retain, which is 1h\n"
+"                          after pbftctl init, overrides it; without both, all is kept\n"
 "      --check             verify the whole database at startup\n"
 "      --migrate           vote for state format 2; the cluster switches once a quorum\n"
 "                          has voted for it, and can then no longer run earlier\n"
@@ -210,18 +212,35 @@ static void warn_without_effect(const struct options *o, const struct command_li
 	}
 }
 
+static int replica_id(const char *self, const char *cluster_path)
+{
+	char err[1024] = "this is no id from 0 to 63, and the name of a machine needs -c";
+	struct pbft_cluster *c;
+	u64 number;
+	u32 id;
+
+	if (!parse_value(&number, self, NUMBER(0, PBFT_N_MAX - 1)))
+		return number;
+	if (!cluster_path || pbft_cluster_open(&c, cluster_path, err, sizeof(err)) ||
+	    !find_replica_id(c, self, &id, err, sizeof(err)))
+		bad_usage("--self %s: %s", self, err);
+	pbft_cluster_close(c);
+	return id;
+}
+
 void pbft_options_parse(struct options *o, int argc, char **argv)
 {
 	const struct range spin = TIME_IN(1000, 0, NSEC_PER_SEC);
 	struct pbft_user_opts *u = &o->user;
-	u32 self = -1, generation = 0;
+	const char *self = NULL;
+	u32 generation = 0;
 	bool journal_option = false;
 	const struct opt opts[] = {
 		{ "instance", 'i', .value = &o->instance },
 		{ "userspace", 'u', .flag = &o->userspace },
 		{ "cluster", 'c', .value = &u->cluster_path },
 		{ "key", 'k', .value = &u->key_path },
-		{ "self", 's', .number32 = &self, .range = NUMBER(0, PBFT_N_MAX - 1) },
+		{ "self", 's', .value = &self },
 		{ "db", 'd', .value = &o->db, .tag = 'D' },
 		{ "verbose", 'v', .flag = &o->verbose, .tag = 'D', .claims = 3 },
 		{ "listen", .parse = parse_daemon_address, .to = &u->listen },
@@ -271,7 +290,7 @@ void pbft_options_parse(struct options *o, int argc, char **argv)
 	u->journal_mode = PBFT_JOURNAL_SYNC;
 	u->journal_size = PBFT_JOURNAL_SIZE_DEFAULT;
 	read_options(&cl, argc, argv, 0);
-	u->self = self;
+	u->self = self ? replica_id(self, u->cluster_path) : -1;
 	u->generation = generation;
 	o->store.dir = o->db;
 	o->store.map_size &= ~4095ull;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/cli/default_paths.h"
+#include "lib/cli/machine_names.h"
 #include "lib/config/resolve.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
@@ -19,13 +20,11 @@ static int get_self(const struct command *cmd, const struct setconf_args *a,
 		    u32 *self)
 {
 	const struct pbft_node *node;
-	u64 id;
+	char err[1024];
 
 	if (a->self && strcmp(a->self, "auto")) {
-		if (parse_value(&id, a->self, NUMBER(0, PBFT_N_MAX - 1)))
-			return usage_error(cmd, "--self %s: not a replica id or \"auto\"",
-					   a->self);
-		*self = id;
+		if (!find_replica_id(c, a->self, self, err, sizeof(err)))
+			return usage_error(cmd, "--self: %s", err);
 		return 0;
 	}
 	node = pbft_cluster_by_key(c, public_key);
@@ -135,7 +134,7 @@ const struct command cmd_setconf = {
 	"  CLUSTERFILE         default: " PBFT_CONF_DIR "/NAME.conf\n"
 	"  --key FILE          the replica's private key, readable only by its owner; default:\n"
 	"                      " PBFT_CONF_DIR "/NAME.key\n"
-	"  --self ID|auto      the replica's id; auto (default) selects the id that matches the\n"
+	"  --self ID|auto      the replica's id or machine; auto (default) selects the id for the\n"
 	"                      key\n"
 	"  --listen ADDRESS    listen on this ADDRESS[:PORT] instead of the replica's Endpoint\n"
 	"  --service daemon    execute requests in a daemon that binds to the instance\n"

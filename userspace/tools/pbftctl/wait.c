@@ -103,7 +103,7 @@ static void print_timeout(const struct wanted *w, const struct pbft_nl_status *s
 		query_stall_reason(w->name, st, true, &why);
 		print_stall_reason(f, "; ", st, &why);
 		if (st->flags & PBFT_F_FETCHING)
-			fputs("; if it fetches one state after another, pause the writers until it votes: peers before 0.3.0 or with StateFormat 1 cannot send it only the changes", f);
+			fputs("; if it fetches one state after another, pause the writers until it votes", f);
 		else if (w->active && w->voting && st->state == PBFT_STATE_UP && !why.kind && !why.counts)
 			fputs("; it does not count for all of its peers: pbftctl doctor names the cause", f);
 		fclose(f);

@@ -64,7 +64,7 @@ static int await_daemon(struct database *db, int request, u64 deadline)
 		if (!pbft_store_in_use(db->dir))
 			return failed(db->cmd, "%s: the daemon has exited: try again", db->dir);
 		if (now_ns() >= deadline) {
-			failed(db->cmd, "%s: timeout; the daemon has not compacted the database: it is busy, is a standby, or runs an older release",
+			failed(db->cmd, "%s: timeout; the daemon has not compacted the database: it is busy, or is a standby",
 			       db->dir);
 			return EXIT_TIMEOUT;
 		}

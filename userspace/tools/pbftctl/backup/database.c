@@ -22,8 +22,11 @@ int find_database(struct database *db, const struct command *cmd, const char *na
 	if (snprintf(db->dir, sizeof(db->dir), "%s", dir ?: database_path(name)) >=
 	    (int)sizeof(db->dir) - NAME_MAX)
 		return usage_error(cmd, "the name is too long");
+	if (!path && access(db->dir, F_OK) && errno == ENOENT && !has_instance(name))
+		return replica_absent(cmd, name, NULL);
 	if (stat(db->dir, &sb))
 		return failed(cmd, "%s: %s%s", db->dir, strerror(errno), path ? "" :
+			      errno == EACCES ? "; run this as root" :
 			      "; name the database by its path, such as ./db, or by --db");
 	if (!S_ISDIR(sb.st_mode))
 		return failed(cmd, "%s is not the directory of a database: name the database with --db DIR", db->dir);

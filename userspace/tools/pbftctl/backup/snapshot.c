@@ -10,6 +10,7 @@
 
 #include "database.h"
 #include "import/etcd.h"
+#include "lib/cli/suggest.h"
 #include "lib/util/file.h"
 #include "snapshot/attest.h"
 #include "store/offline.h"
@@ -233,9 +234,11 @@ static int run_save(const struct command *cmd, int argc, char **argv)
 	};
 	struct output_file out;
 	struct database db;
-	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), pos, 2, 2) ?:
-		 find_database(&db, cmd, pos[0], dir);
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), pos, 1, 2);
 
+	if (!rc && !pos[1])
+		return usage_error(cmd, "this command runs on a replica's machine, and takes that replica's name before the file: run \"pbftctl snapshot save r FILE\" there, or \"ssh MACHINE pbftctl snapshot save r - >FILE\"");
+	rc = rc ?: find_database(&db, cmd, pos[0], dir);
 	if (rc)
 		return rc;
 	signal(SIGPIPE, SIG_IGN);
@@ -309,6 +312,17 @@ static int attest(const struct command *cmd, const struct pbft_cluster *c, const
 	return rc;
 }
 
+static void warn_of_unchecked(const struct pbft_snap_file *f)
+{
+	char err[512];
+
+	if (f->import)
+		print_warning("the file is readable, but it is not checked that its contents are those of your etcd, which no replica can confirm");
+	else
+		report_error("warning: the file is intact, but unconfirmed: no replica was asked, so it may be forged or of another cluster; add \"-c %s\" to have the cluster confirm it",
+			     pbft_find_cluster(NULL, "", err, sizeof(err)) ?: "CLUSTERFILE");
+}
+
 static int run_verify(const struct command *cmd, int argc, char **argv)
 {
 	const char *path = NULL, *cluster = NULL, *key = NULL;
@@ -341,6 +355,9 @@ static int run_verify(const struct command *cmd, int argc, char **argv)
 		     check_epoch(cmd, &c, &info, &confirmed);
 	if (!rc)
 		print_info(stdout, &info, confirmed, false);
+	/* In JSON, the field "attested" says this. */
+	if (!rc && !confirmed && !wants_json && !fflush(stdout))
+		warn_of_unchecked(&f);
 	pbft_snap_info_free(&info);
 	pbft_cluster_free(&c);
 	return rc;
@@ -383,7 +400,7 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1);
 
 	if (!rc && !o.dir)
-		rc = usage_error(cmd, "--db is missing: give the directory of the new database");
+		rc = usage_error(cmd, "--db is missing: give the directory of the new database; \"pbftctl init MACHINE... --from FILE\" restores a whole cluster");
 	o.n_new_clients = clients.count;
 	signal(SIGXFSZ, SIG_IGN);
 	rc = rc ?: find_cluster(cmd, &c, cluster) ?: parse_clients(cmd, &c, &clients, ids) ?:
@@ -423,6 +440,7 @@ static const struct command actions[] = {
 		.summary = "Recompute a snapshot's digest, and describe it.",
 		.help =
 		"With -c or -k, also ask the cluster whether a correct replica confirms it.\n"
+		"Without them a forged file passes too, whatever PBFT_CLUSTER and PBFT_KEY say.\n"
 		"  -c, --cluster FILE  the cluster file of the cluster that the snapshot came\n"
 		"                      from\n"
 		"  -k, --key FILE      the private key of a client\n"
@@ -446,16 +464,19 @@ static const struct command actions[] = {
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
+	struct suggestion s = { .typed = argv[1] };
 	const char *action = NULL;
 
 	for (u32 i = 0; argc > 1 && i < ARRAY_SIZE(actions); i++) {
+		suggest(&s, strchr(actions[i].name, ' ') + 1);
 		if (strcmp(argv[1], strchr(actions[i].name, ' ') + 1))
 			continue;
 		set_error_command(&actions[i]);
 		return actions[i].run(&actions[i], argc - 1, argv + 1);
 	}
 	return parse_args(cmd, min(argc, 2), argv, NULL, 0, &action, 1, 1) ?:
-	       usage_error(cmd, "unknown action \"%s\": use save, verify or restore", action);
+	       usage_error(cmd, "unknown action \"%s\"%s: use save, verify or restore", action,
+			   did_you_mean(&s));
 }
 
 const struct command cmd_snapshot = {

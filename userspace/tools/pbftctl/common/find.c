@@ -109,10 +109,25 @@ const char *control_path(const char *name)
 	return stat(name, &sb) || !S_ISDIR(sb.st_mode) ? name : path;
 }
 
-static int no_module(const struct command *cmd, const char *err, int rc)
+bool has_instance(const char *name)
 {
-	return failed(cmd, "%s%s", err, rc != -ENOENT ? "" :
-		      " If no replica runs on this machine, run the command on one that has a replica; doctor and cluster also work with a client's -c FILE and -k FILE. A userspace replica is named by the path of its database, such as ./db");
+	struct pbft_nl_instance *in = NULL;
+	struct pbft_nl *nl;
+	char err[512];
+	bool exists;
+
+	if (!pbft_nl_connect(&nl, NULL, false, err, sizeof(err)))
+		pbft_nl_get(nl, name, &in);
+	exists = in;
+	pbft_nl_instance_free(in);
+	pbft_nl_close(nl);
+	return exists;
+}
+
+static int connect_failed(const struct command *cmd, const char *name, const char *err, int rc)
+{
+	return rc == -ENOENT && !control_path(name) ? replica_absent(cmd, name, err) :
+						      failed(cmd, "%s", err);
 }
 
 static int connect_replica(const struct command *cmd, const char *name, bool events,
@@ -123,7 +138,12 @@ static int connect_replica(const struct command *cmd, const char *name, bool eve
 
 	if (rc && activity_text(name))
 		return failed(cmd, "%s: no replica runs: %s", name, activity_text(name));
-	return rc ? no_module(cmd, err, rc) : 0;
+	if (!rc && cmd != &cmd_setconf && !control_path(name) && is_machine(name) && !has_instance(name)) {
+		pbft_nl_close(*nl);
+		*nl = NULL;
+		return replica_absent(cmd, name, NULL);
+	}
+	return rc ? connect_failed(cmd, name, err, rc) : 0;
 }
 
 int open_replica(const struct command *cmd, const char *name, struct pbft_nl **nl)
@@ -164,7 +184,7 @@ int get_all(const struct command *cmd, struct pbft_nl_instance **list)
 	*list = NULL;
 	if (rc) {
 		get_services(list);
-		return *list ? 0 : no_module(cmd, err, rc);
+		return *list ? 0 : connect_failed(cmd, NULL, err, rc);
 	}
 	if (pbft_nl_get(nl, NULL, list))
 		rc = set_failed(cmd, nl, "cannot list the instances");
@@ -220,7 +240,7 @@ int default_instance(const struct command *cmd, const char **name)
 	if (get_all(cmd, &list))
 		return EXIT_FAILED;
 	if (!list)
-		rc = failed(cmd, "no replica is found here: name a userspace replica by the path of its database; doctor and cluster also work with a client's -c FILE and -k FILE");
+		rc = replica_absent(cmd, NULL, NULL);
 	else if (list->next)
 		rc = usage_error(cmd, "there are several replicas, such as %s and %s: name one",
 				 list->st.name, list->next->st.name);

@@ -31,7 +31,7 @@ extern const struct command cmd_check, cmd_cluster, cmd_del, cmd_doctor, cmd_dow
 	cmd_genkey, cmd_journal, cmd_monitor, cmd_pubkey, cmd_recover, cmd_reload, cmd_rotate_key,
 	cmd_setconf, cmd_show, cmd_showconf, cmd_syncconf, cmd_top, cmd_trace, cmd_up, cmd_wait;
 extern const struct command cmd_apply, cmd_change, cmd_found, cmd_members, cmd_sign, cmd_submit;
-extern const struct command cmd_init, cmd_invite, cmd_join;
+extern const struct command cmd_expire, cmd_init, cmd_invite, cmd_join;
 extern const struct command cmd_compact, cmd_snapshot, cmd_step_down;
 
 /* Flush the output, and return the exit status: @rc, or EXIT_FAILED if output was lost. */
@@ -112,6 +112,8 @@ int open_events(const struct command *cmd, const char *name, struct pbft_nl **nl
  * systemd services.
  */
 int get_all(const struct command *cmd, struct pbft_nl_instance **list);
+/* Does the kernel have the instance @name? */
+bool has_instance(const char *name);
 /* Do we see no replica on this machine, not even one that waits or has failed? */
 bool no_replica_here(void);
 /* If *@name is NULL, set it to the only replica on this machine. */
@@ -123,6 +125,16 @@ bool is_listening(const char *path);
 bool is_path(const char *name);
 /* Return the directory of the database of @name, valid until the next call. It need not exist. */
 const char *database_path(const char *name);
+
+/* ---- absent.c ------------------------------------------------------------- */
+
+/*
+ * Report that this machine has no replica @name, or none at all if that is NULL. @module_error says
+ * why the module is missing, and is NULL if it is not. Return EXIT_FAILED.
+ */
+int replica_absent(const struct command *cmd, const char *name, const char *module_error);
+/* Is @name, which may be NULL, the machine or the id of a member in the default cluster file? */
+bool is_machine(const char *name);
 
 /* ---- client_names.c ------------------------------------------------------- */
 

@@ -18,6 +18,7 @@
 #define RETAIN_LINE	"# Replicas join with --retain " DEFAULT_RETAIN "."
 /* This is a comment too, so that earlier releases accept the bundle. */
 #define MADE_LINE	"# Made at "
+#define WHAT_IS_IT	"a bundle is a file such as cluster/m1.bundle, which pbftctl init or invite writes on the workstation"
 #define BUNDLE_MAX	(4u << 20)
 
 static const char *const roles[] = {
@@ -58,11 +59,11 @@ static void checksum(char hex[17], const struct bundle *b, const struct pbft_clu
 
 int bundle_write(const struct command *cmd, const struct bundle *b, const char *path)
 {
-	char key[PBFT_KEY_TEXT_LEN + 1], sum[17], start[120] = "", err[512], *text;
+	char key[PBFT_KEY_TEXT_LEN + 1], sum[17], start[200] = "", err[512], *text;
 	struct pbft_cluster c;
-	int len, rc;
+	int len, rc = 0;
 
-	if (pbft_cluster_parse(&c, path, b->cluster_text, err, sizeof(err)))
+	if (pbft_cluster_parse(&c, path ?: "-", b->cluster_text, err, sizeof(err)))
 		return failed(cmd, "%s", err);
 	checksum(sum, b, &c);
 	pbft_cluster_free(&c);
@@ -73,13 +74,18 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 		sprintf(start + strlen(start), "AfterRevision = %" PRIu64 "\n", b->revision);
 	if (b->made)
 		sprintf(start + strlen(start), MADE_LINE "%" PRIu64 "\n", b->made);
+	if (b->retain)
+		strcat(start, RETAIN_LINE "\n");
 	len = asprintf(&text, FIRST_LINE "\nRole = %s\nKey = %s\nService = %s\nSnapshot = %s\n"
 		       "Checksum = %s\n%s\n%s", roles[b->role], key, b->service,
 		       b->snapshot[0] ? b->snapshot : "none", sum, start, b->cluster_text);
 	explicit_bzero(key, sizeof(key));
 	if (len < 0)
 		return failed(cmd, "out of memory");
-	rc = pbft_file_replace(path, text, len);
+	if (path)
+		rc = pbft_file_replace(path, text, len);
+	else
+		fputs(text, stdout);
 	explicit_bzero(text, len);
 	free(text);
 	return rc ? failed(cmd, "%s cannot be written: %s", path, strerror(-rc)) : 0;
@@ -132,8 +138,6 @@ static bool parse_head(struct bundle *b, char sum[17])
 		end += len;
 	if (sscanf(b->text + end, "AfterRevision = %19" SCNu64 " %n", &b->revision, &len) == 1)
 		end += len;
-	if (sscanf(b->text + end, MADE_LINE "%19" SCNu64 " %n", &b->made, &len) == 1)
-		end += len;
 	b->retain = !strncmp(b->text + end, RETAIN_LINE, strlen(RETAIN_LINE));
 	if (b->retain)
 		end += strlen(RETAIN_LINE);
@@ -144,6 +148,50 @@ static bool parse_head(struct bundle *b, char sum[17])
 		if (!strcmp(role, roles[b->role]))
 			return true;
 	return false;
+}
+
+/* If @line gives the bundle's date, in any spelling, return what follows the words "Made at". */
+static const char *after_made_at(const char *line)
+{
+	line += strspn(line, " \t>#;");
+	if (strncasecmp(line, "made", strlen("made")))
+		return NULL;
+	line += strlen("made");
+	line += strspn(line, " \t-_");
+	if (strncasecmp(line, "at", strlen("at")))
+		return NULL;
+	line += strlen("at");
+	return line + strspn(line, " \t:=");
+}
+
+/*
+ * The checksum does not cover the date, and people edit it. So take each line with a date out of
+ * b->text, wherever it stands, and obey the earliest.
+ */
+static int take_dates(const struct command *cmd, struct bundle *b, const char *path)
+{
+	const size_t size = strlen(b->text);
+	char *to = b->text;
+
+	for (const char *line = b->text, *end; *line; line = end) {
+		const char *date = after_made_at(line);
+		const size_t digits = date ? strspn(date, "0123456789") : 0;
+		u64 made;
+
+		end = line + strcspn(line, "\n");
+		if (date && (!digits || digits > 18 || date + digits + strspn(date + digits, " \t") != end))
+			return failed(cmd, "%s: its line \"Made at\" has no date in seconds since 1970: delete that line, and run \"pbftctl expire\" on the bundle if it is only to rejoin its cluster",
+				      path);
+		end += !!*end;
+		if (!date) {
+			to = (char *)memmove(to, line, end - line) + (end - line);
+			continue;
+		}
+		made = strtoull(date, NULL, 10) ?: BUNDLE_EXPIRED;
+		b->made = min(made, b->made ?: made);
+	}
+	explicit_bzero(to, b->text + size - to);
+	return 0;
 }
 
 static int find_bundle(const struct command *cmd, char *text, const char *path)
@@ -161,7 +209,7 @@ static int find_bundle(const struct command *cmd, char *text, const char *path)
 		return 0;
 	return mark ? failed(cmd, "%s: the bundle is damaged: no line begins with \"Role =\"; have its line breaks been kept?",
 			     path) :
-		      failed(cmd, "%s is not a bundle, whose first line begins with \"" MARK "1\"", path);
+		      failed(cmd, "%s is not a bundle, whose first line begins with \"" MARK "1\"; " WHAT_IS_IT, path);
 }
 
 int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
@@ -170,9 +218,9 @@ int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
 
 	memset(b, 0, sizeof(*b));
 	if (pbft_file_text(path, BUNDLE_MAX, &b->text, err, sizeof(err)))
-		return failed(cmd, "%s", err);
+		return failed(cmd, "%s; " WHAT_IS_IT, err);
 	pbft_text_normalize(b->text);
-	if (find_bundle(cmd, b->text, path))
+	if (take_dates(cmd, b, path) || find_bundle(cmd, b->text, path))
 		return EXIT_FAILED;
 	if (!parse_head(b, sum))
 		return failed(cmd, "%s: the bundle is damaged: its lines Role, Key, Service, Snapshot and Checksum are malformed or incomplete",
@@ -207,16 +255,39 @@ const struct pbft_node *bundle_key_owner(const struct pbft_cluster *c, const u8 
 	return node && !node->removed ? node : NULL;
 }
 
+static bool is_library(const char *path)
+{
+	const char *ending = strrchr(path, '.');
+
+	return ending && !strcmp(ending, ".so");
+}
+
+const char *service_file(const char *service)
+{
+	if (!strncmp(service, "exec:/", strlen("exec:/")))
+		return service + strlen("exec:");
+	return *service == '/' && is_library(service) ? service : NULL;
+}
+
 const char *check_service(const char *service)
 {
 	if (!strcmp(service, "mvcc") || !strcmp(service, "kv") || !strcmp(service, "redis"))
 		return NULL;
-	if (strncmp(service, "exec:/", strlen("exec:/")))
-		return "a service is mvcc, kv, redis or exec:/PATH";
+	if (!service_file(service))
+		return "a service is mvcc (the store with etcd's data model), kv, redis, a program as exec:/PATH, or a library in C as /PATH.so; a path is the absolute one on the replicas' machines";
 	for (const char *at = service; *at; at++)
 		if (!isalnum((unsigned char)*at) && !strchr("_.:/+-", *at))
 			return "the path of a service has only letters, digits and _.:/+-";
 	return strlen(service) < SERVICE_MAX ? NULL : "the path of the service is too long";
+}
+
+int check_service_option(const struct command *cmd, const char *service)
+{
+	const char *wrong = service ? check_service(service) : NULL;
+
+	if (service && !wrong && is_library(service) && *service != '/')
+		wrong = "exec: runs a program, and this is a library: give its path without exec:";
+	return wrong ? usage_error(cmd, "--service %s: %s", service, wrong) : 0;
 }
 
 int check_client_name(const struct command *cmd, const char *name)
@@ -234,6 +305,12 @@ int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], co
 
 	if (strchr(machine, ','))
 		return usage_error(cmd, "%s: separate machines by blanks, not by commas", machine);
+	if (strstr(machine, "://"))
+		return usage_error(cmd, "%s is not HOST or HOST:PORT, but a URL: give only the host, whose replica then uses port " DEFAULT_PORT,
+				   machine);
+	if (strchr(machine, '='))
+		return usage_error(cmd, "%s is not HOST or HOST:PORT: a machine has no other name, and a setting follows --set",
+				   machine);
 	if (strlen(machine) + sizeof(":" DEFAULT_PORT) > ENDPOINT_MAX || !*machine ||
 	    machine[strcspn(machine, " \t\r\n#;/")])
 		return usage_error(cmd, "%s is not HOST or HOST:PORT", machine);

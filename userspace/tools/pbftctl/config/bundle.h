@@ -13,6 +13,7 @@
 #define DEFAULT_RETAIN	"1h"
 #define SERVICE_MAX	256
 #define ENDPOINT_MAX	160
+#define BUNDLE_EXPIRED	1	/* the date of a bundle that may never begin its cluster */
 
 enum bundle_role {
 	BUNDLE_VOTER,		/* a voter of a new cluster */
@@ -34,7 +35,7 @@ struct bundle {
 	char *text;
 };
 
-/* Write @b to @path, which is replaced if it exists. */
+/* Write @b to @path, which is replaced if it exists, or to the standard output if @path is NULL. */
 int bundle_write(const struct command *cmd, const struct bundle *b, const char *path);
 int bundle_read(const struct command *cmd, struct bundle *b, const char *path);
 void bundle_free(struct bundle *b);
@@ -46,6 +47,10 @@ const struct pbft_node *bundle_key_owner(const struct pbft_cluster *c, const u8 
  * systemd unit. Return NULL, or an error message.
  */
 const char *check_service(const char *service);
+/* The same for the option --service, which is NULL if it is not given. */
+int check_service_option(const struct command *cmd, const char *service);
+/* Return the path of the program or library of @service, or NULL if it is part of pbftd. */
+const char *service_file(const char *service);
 /* Check the @name of a client, which becomes part of the names of files and units. */
 int check_client_name(const struct command *cmd, const char *name);
 /* Copy @machine, which is HOST[:PORT], to @endpoint, and add the default port if it has none. */

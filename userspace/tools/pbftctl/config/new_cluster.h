@@ -13,4 +13,10 @@
 int parse_new_cluster(const struct command *cmd, struct pbft_cluster *c, const char *text,
 		      const struct values *set, u32 replicas);
 
+/*
+ * If some members of @c have a loopback address and others do not, return a message that names one
+ * of each, valid until the next call. Otherwise return NULL.
+ */
+const char *mixed_loopback(const struct pbft_cluster *c);
+
 #endif /* PBFT_TOOLS_PBFTCTL_CONFIG_NEW_CLUSTER_H */

@@ -302,7 +302,7 @@ static int find_instance(struct trace *tr)
 	int rc = 0;
 
 	if (pbft_nl_connect(&nl, NULL, false, err, sizeof(err)))
-		return failed(tr->cmd, "%s; only a replica in the kernel has tracepoints", err);
+		return failed(tr->cmd, "this command runs on the machine of a replica in the kernel, because only that has tracepoints: %s", err);
 	if (get_instance(tr->cmd, nl, tr->name, &in)) {
 		rc = EXIT_FAILED;
 	} else {

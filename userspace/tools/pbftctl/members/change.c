@@ -53,7 +53,7 @@ static const char *remedy(const char *why)
 		{ "is not a voter", "; the step forget removes a standby, and \"pbftctl members\" shows who votes" },
 		{ "there is no replica", "; \"pbftctl members\" lists the replicas" },
 		{ "there is no client", "; \"pbftctl members\" lists the clients" },
-		{ "a cluster needs at least", "; \"pbftctl invite MACHINE --replace VOTER\" exchanges a machine" },
+		{ "a cluster needs at least", "; \"pbftctl members\" lists them, and \"pbftctl invite MACHINE --replace VOTER\" exchanges one" },
 		{ "is not an id", "; an id is a number, and \"pbftctl invite NAME --client\" registers a client by name" },
 	};
 

@@ -8,6 +8,7 @@
 #include <poll.h>
 
 #include "tools/pbftctl/config/directory.h"
+#include "tools/pbftctl/config/new_cluster.h"
 #include "lockout.h"
 #include "supported.h"
 #include "session.h"
@@ -292,6 +293,8 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 	if (!submitter || submitter->removed)
 		return failed(t->cmd, "refused: the change revokes client %u, which submits it: submit it as a client that remains",
 			      t->login.id);
+	if (mixed_loopback(then->next ?: then->now))
+		failed(t->cmd, "warning: %s, unless both are on one host", mixed_loopback(then->next ?: then->now));
 	if (then->now->approvals > max(t->m.now->approvals, lockout_proven(ch, &t->proofs, then->now)))
 		failed(t->cmd, "warning: fewer administrators have signed this change than the next one will need");
 	return 0;

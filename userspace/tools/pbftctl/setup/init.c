@@ -77,9 +77,9 @@ static int read_snapshot(struct init *in)
 	if (rc)
 		return rc;
 	if (!in->service && check_service(saved))
-		return usage_error(in->cmd, "the snapshot is of the service %s: name its program by --service exec:/PATH",
+		return usage_error(in->cmd, "the snapshot is of the service %s: name its program by --service exec:/PATH, or its library by --service /PATH.so",
 				   saved);
-	if (in->service && strcmp(in->service, saved) && !strchr(in->service, ':'))
+	if (in->service && strcmp(in->service, saved) && !service_file(in->service))
 		return usage_error(in->cmd, "the snapshot is of the service %s, not of %s, and a restore converts nothing: %s",
 				   saved, in->service, way_to_move(saved, in->service));
 	in->service = in->service ?: saved;
@@ -192,6 +192,8 @@ static int make_cluster(struct init *in)
 		rc = in->text ? 0 : failed(in->cmd, "out of memory");
 		if (!rc && in->revision && (c.state_format != 2 || strcmp(in->snapshot.service, "mvcc")))
 			rc = usage_error(in->cmd, "--after-revision needs --from with a snapshot of the service mvcc, and StateFormat = 2");
+		if (!rc && mixed_loopback(&c))
+			rc = usage_error(in->cmd, "%s: name each machine as the others reach it", mixed_loopback(&c));
 		if (!in->revision && c.state_format == 2)
 			in->revision = import_lead(in->snapshot.etcd.revision);
 		pbft_cluster_free(&c);
@@ -289,6 +291,8 @@ static void report(const struct init *in)
 		bundle_name(name, in->machine[i].endpoint);
 		printf("  %s\n", in_dir(in, name));
 	}
+	if (service_file(in->service))
+		printf("Before that, install the service there as %s.\n", service_file(in->service));
 	printf("The cluster begins when all have joined. Then delete the copies of these bundles.\n");
 	if (in->from && in->retain && !in->snapshot.etcd.revision)
 		printf("It has Retain = %s, also for the history in the snapshot: --set changes that.\n",
@@ -309,8 +313,7 @@ static void report(const struct init *in)
 
 static int generate(struct init *in, const char **machines)
 {
-	const char *wrong = in->service ? check_service(in->service) : NULL;
-	int rc = wrong ? usage_error(in->cmd, "--service %s: %s", in->service, wrong) : 0;
+	int rc = check_service_option(in->cmd, in->service);
 
 	in->dir = in->dir ?: DEFAULT_DIRECTORY;
 	for (; !rc && machines[in->n]; in->n++)
@@ -324,7 +327,7 @@ static int generate(struct init *in, const char **machines)
 		return usage_error(in->cmd, "the name of the directory is too long");
 	if (mkdir(in->dir, 0700))
 		return failed(in->cmd, "%s: %s%s", in->dir, strerror(errno),
-			      errno == EEXIST ? "; init needs a new directory: see --output" : "");
+			      errno == EEXIST ? "; init needs a new directory: see --output; pbftctl invite and apply change a cluster that exists" : "");
 	rc = write_files(in);
 	if (rc)
 		remove_files(in);
@@ -361,7 +364,8 @@ const struct command cmd_init = {
 	.help =
 	"A MACHINE is a host name or an address, with :PORT unless that is " DEFAULT_PORT ".\n"
 	"  -o, --output DIR   a new directory for bundles and keys; default: cluster\n"
-	"  --service SERVICE  mvcc, the default; kv, redis, or exec:/PATH\n"
+	"  --service SERVICE  mvcc, the default; kv, redis, the program exec:/PATH, or the\n"
+	"                     library /PATH.so, which each machine has at that path\n"
 	"  --set Key=Value    add a [Cluster] setting, such as Timeout=500ms; may be repeated\n"
 	"  --from SNAPSHOT    start the cluster with the state and clients of this snapshot,\n"
 	"                     which may be one of etcd\n"

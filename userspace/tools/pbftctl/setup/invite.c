@@ -54,13 +54,12 @@ static int submit_step(struct invite *v, struct admin_session *s, const char *fo
 /* Get the cluster's service from --service, or else from the file clients.bundle of pbftctl init. */
 static int find_service(struct invite *v)
 {
-	const char *wrong = v->service ? check_service(v->service) : NULL;
 	char path[PATH_MAX];
 	struct bundle b;
 	int rc;
 
-	if (wrong)
-		return usage_error(v->cmd, "--service %s: %s", v->service, wrong);
+	if (check_service_option(v->cmd, v->service))
+		return EXIT_USAGE;
 	if (v->service) {
 		strcpy(v->b.service, v->service);
 		return 0;

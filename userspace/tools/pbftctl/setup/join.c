@@ -302,8 +302,12 @@ static int check_machine(struct join *j)
 {
 	const struct passwd *user = j->userspace && !j->dir ? getpwnam(USER) : NULL;
 	struct pbft_nl *nl;
+	const char *service = service_file(j->b.service);
 	char err[512];
 
+	if (service && !exists(service))
+		report_error("warning: the cluster's service %s does not exist: install it at that path, or the replica cannot start",
+			     service);
 	if (j->dir)
 		return 0;
 	if (geteuid())
@@ -382,6 +386,26 @@ static int restore(const struct join *j, const char *db)
 	return rc;
 }
 
+/* Nobody watches a container that restarts, and all machines may have lost their volumes. */
+static bool may_begin(const struct join *j)
+{
+	const u64 now = clock_ns(CLOCK_REALTIME) / NSEC_PER_SEC, made = j->b.made;
+	const char *why = NULL;
+
+	if (made == BUNDLE_EXPIRED)
+		why = "has expired";
+	else if (j->run && !made)
+		print_warning("the bundle has no date, so it can begin its cluster again at any time: once the cluster works, use pbftctl expire");
+	else if (j->run && now > made + BEGIN_SECONDS)
+		why = "is more than three days old";
+	else if (j->run && made > now + BEGIN_SECONDS)
+		why = "has a date far ahead of this machine's clock";
+	if (why)
+		report_error("warning: the bundle %s, so it can rejoin a running cluster, but not begin one: if no replica has its state, run pbftctl init again, with --from if there is a backup",
+			     why);
+	return !why;
+}
+
 /*
  * Write a random nonce, with which the other voters can confirm that this voter has never run
  * before. Do nothing if the directory "members" is not empty, because then a daemon has already run
@@ -394,13 +418,9 @@ static int mark_first_start(const struct join *j)
 	char text[PBFT_JOIN_NONCE_LEN + 1];
 	u8 nonce[PBFT_JOIN_NONCE_LEN / 2];
 
-	if (j->b.role != BUNDLE_VOTER || j->later_key || (rmdir(dir.s) && errno != ENOENT))
+	if (j->b.role != BUNDLE_VOTER || j->later_key || (rmdir(dir.s) && errno != ENOENT) ||
+	    !may_begin(j))
 		return 0;
-	/* Nobody watches a container that restarts, and all machines may have lost their volumes. */
-	if (j->run && j->b.made && clock_ns(CLOCK_REALTIME) / NSEC_PER_SEC > j->b.made + BEGIN_SECONDS) {
-		print_warning("the bundle is more than three days old, so it can rejoin a running cluster, but not begin one: if no replica has its state, run pbftctl init again, with --from if there is a backup");
-		return 0;
-	}
 	if (getentropy(nonce, sizeof(nonce)))
 		return failed(j->cmd, "cannot get random numbers: %s", strerror(errno));
 	hex_text(text, nonce, sizeof(nonce));
@@ -468,7 +488,7 @@ static void report(const struct join *j, const char *command)
 		printf("pbft@%s is enabled and started. %s\nDelete the bundle: it has a private key.\n",
 		       j->name, j->b.role == BUNDLE_VOTER ?
 		       "A new cluster begins when all its machines have joined." :
-		       "pbftctl members shows when it votes.");
+		       "On the workstation, pbftctl members shows when it votes.");
 	}
 }
 
