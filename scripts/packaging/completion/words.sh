@@ -10,17 +10,19 @@ _pbft_instances()
 }
 
 # _pbft_nodes SECTION WORD...: print the ids of all [Replica] or [Client] sections in the cluster
-# file that the command line WORD... uses
+# file that the command line WORD... uses. For the SECTION Machine, print the replicas' hosts.
 _pbft_nodes()
 {
 	local section=$1 file=${PBFT_CLUSTER:-/etc/pbft/cluster.conf} word
 	shift
+	[ -f "$file" ] || [ -n "${PBFT_CLUSTER-}" ] || file=cluster/cluster.conf
 	[ "$2" != setconf ] || [ ! -f "/etc/pbft/${3-}.conf" ] || file=/etc/pbft/$3.conf
 	for word; do
 		[ ! -f "$word" ] || ! grep -q '^\[Cluster\]' "$word" || file=$word
 	done
 	[ ! -f "$file" ] || awk -F '[ \t]*=[ \t]*' -v section="[$section]" '
 		/^\[/ { here = index($0, section) == 1 }
+		section == "[Machine]" && $1 == "Endpoint" { sub(/:[0-9]+[ \t\r]*$/, "", $2); if (!seen[$2]++) print $2 }
 		here && $1 == "Id" { print $2 + 0 }' "$file"
 }
 
@@ -51,6 +53,31 @@ _pbft_arguments()
 	}' <<<"$1"
 }
 
+# _pbft_settings TOOL [all]: print KEY= for each setting that a change can set, or for all
+_pbft_settings()
+{
+	"$1" help settings 2>/dev/null | awk -v all="${2-}" '/^  / { print $1 "="; next } NR > 1 && !all { exit }'
+}
+
+# _pbft_step TOOL WORD...: print the placeholder of the argument that follows these words of a
+# change, or STEP if the last step is complete
+_pbft_step()
+{
+	local tool=$1
+	shift
+	"$tool" help steps 2>/dev/null | WORDS="$*" awk '
+	/^  / { arguments[$1] = NF - 1; for (i = 2; i <= NF; i++) name[$1, i - 1] = $i }
+	END {
+		n = split(ENVIRON["WORDS"], word, " ")
+		for (i = 1; i <= n; i += 1 + arguments[word[i]])
+			if (i + arguments[word[i]] > n) {
+				print name[word[i], n - i + 1]
+				exit
+			}
+		print "STEP"
+	}'
+}
+
 # _pbft_meant VALUE WORD...: print the completions for the placeholder VALUE, such as NAME, on the
 # command line WORD... Print nothing for a file name or free text.
 _pbft_meant()
@@ -60,6 +87,10 @@ _pbft_meant()
 	case $value in
 	NAME) _pbft_instances "$1" ;;
 	CLIENT) _pbft_nodes Client "$@" ;;
+	STEP) "$1" help steps 2>/dev/null | awk '/^  / { print $1 }' ;;
+	KEY=VALUE) _pbft_settings "$1" ;;
+	Key=Value) _pbft_settings "$1" all ;;
+	VOTER | STANDBY | REPLICA) _pbft_nodes Machine "$@" ;;
 	SERVICE) printf '%s\n' mvcc kv redis ;;
 	MODE) printf '%s\n' sync async none ;;
 	W) printf '%s\n' put get mix ;;
@@ -79,7 +110,7 @@ _pbft_meant()
 # WORD... on the command line
 _pbft_next()
 {
-	local current=$1 tool=$2 help value word last='' skip='' n=0
+	local current=$1 tool=$2 help value word last='' skip='' n=0 steps=''
 	shift
 	if [ "${tool##*/}" != pbftctl ]; then
 		help=$("$tool" --help 2>/dev/null)
@@ -105,7 +136,10 @@ _pbft_next()
 			last=$(_pbft_value "$help" "$word")
 			skip=$last
 			;;
-		*) n=$((n + 1)) ;;
+		*)
+			n=$((n + 1))
+			[ $n -le 2 ] || steps="$steps ${word:-_}"
+			;;
 		esac
 	done
 	if [ -n "$last" ]; then
@@ -120,6 +154,12 @@ _pbft_next()
 		;;
 	*' pbft-kv '*) return ;;
 	*' pbftctl '*)
+		if [ "$(_pbft_arguments "$help")" = STEP... ]; then
+			value=$(_pbft_step "$tool" "$steps")
+			# The ID of a step is that of a new client or an administrator.
+			[ "$value" = ID ] || [ "$value" = NAME ] || _pbft_meant "$value" "$@"
+			return
+		fi
 		value=$(_pbft_arguments "$help" | sed -n "$((n - 1))p")
 		if [ -n "$value" ]; then
 			_pbft_meant "$value" "$@"

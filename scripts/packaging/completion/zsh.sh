@@ -6,7 +6,9 @@ _pbft()
 	local -a before next
 	before=("${(@)words[1,CURRENT-1]}")
 	next=(${(f)"$(emulate sh; _pbft_next "$current" "${before[@]}")"})
-	if (( $#next )); then
+	if [[ $next[1] == *= ]]; then
+		compadd -S '' -a next
+	elif (( $#next )); then
 		compadd -a next
 	else
 		_files

@@ -46,8 +46,16 @@ gives()
 	return 1
 }
 
+# includes PATTERN WORD...: the completions of the last word must match PATTERN
+includes()
+{
+	pattern=$1
+	shift
+	in_"$shell" "$@" | grep -q -e "$pattern"
+}
+
 commands=$(pbftctl help | sed -n 's/^  \([a-z-]*\) .*/\1/p' | tr '\n' ' ')
-[ "${commands#*genkey*journal}" != "$commands" ] || bail "pbftctl help has no commands"
+[ "${commands#*doctor*genkey}" != "$commands" ] || bail "pbftctl help has no commands"
 mvcc='range watch txn lease lock elect leader revision compact'
 for shell in bash zsh; do
 	if ! command -v $shell >/dev/null; then
@@ -87,13 +95,24 @@ for shell in bash zsh; do
 		gives '--after-revision --cluster --db --new-client' pbftctl snapshot restore file ''
 	check "$shell: completes the services of init" \
 		gives 'kv mvcc redis' pbftctl init --service ''
+	check "$shell: completes the steps" includes 'client .* rekey$' pbftctl apply ''
+	check "$shell: completes a step after another" includes ' forget ' pbftctl change rekey weigh 0 2 ''
+	check "$shell: completes the settings" includes ' Window= ' pbftctl apply --timeout 5 set ''
+	check "$shell: completes the settings of init" includes 'StateFormat=' pbftctl init --set ''
+	check "$shell: completes the argument of a step" gives 'read write' pbftctl apply allow web ''
+	check "$shell: completes machines" gives 127.0.0.1 pbftctl apply -c cluster.conf remove ''
 	check "$shell: offers no words where a file name is expected" gives '' pbftctl check ''
 done
 shell=bash
 if command -v bash >/dev/null; then
 	check "bash: completes a partly typed option" \
 		gives '--key --key-space --keys' pbft-bench --ke
+	check "bash: completes a step after KEY=VALUE" gives rekey pbftctl apply set Window = 32 rek
 	check "bash: completes the value in --option=value" gives '100 101 102 103' \
 		pbft-kv --cluster = cluster.conf --id = 10
 fi
+pbftctl apply --help >explained
+pbftctl help steps | sed 1d >listed
+explains_all() { while read -r step _; do grep -q "^  $step " explained || return; done <listed; }
+check "the help of apply explains each step of the parser" explains_all
 done_testing
