@@ -13,6 +13,7 @@ from typing import Any
 import grpc
 from cases import WAIT_MAX, Server, Watch, equal, pb, run
 from google.protobuf import json_format  # type: ignore
+from random_elections import Election
 
 KEYS = [b"\0", b"a", b"a\0", b"a\xff", b"ab", b"b", b"b/1", b"b/2", b"c" * 400, b"\xff"]
 JSON_PATHS = {"Range": "kv/range", "Put": "kv/put", "DeleteRange": "kv/deleterange",
@@ -233,4 +234,16 @@ def refused_watches() -> None:
         watch.close()
 
 
-run(requests, refused_watches)
+def elections() -> None:
+    """random calls of Lock and Election, with cancellations, give the same responses as etcd"""
+    both_names = [Election(servers, rand, name) for name in (b"job", b"jobs")]
+    for _ in range(int(sys.argv[4]) // 10):
+        rand.choice(both_names).step()
+    for election in both_names:
+        election.close()
+    counts = both_names[0].counts + both_names[1].counts
+    print(", ".join(f"{count} {name}" for name, count in sorted(counts.items())))
+    assert counts["cancel"] and counts["observed"]
+
+
+run(requests, refused_watches, elections)

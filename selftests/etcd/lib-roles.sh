@@ -17,7 +17,7 @@ start_tenant()
 {
 	role=$1
 	shift
-	steps=$(sed -n "s/^    pbftctl change \(allow $role .*\) >.*/\1/p" \
+	steps=$(sed -n "s/^    pbftctl apply \(allow $role .*\)/\1/p" \
 		"$USER_TEST/Documentation/develop/etcd.rst")
 	# shellcheck disable=SC2086 # words
 	{ agree $steps && ctl invite "$role" --client --role "$role" &&

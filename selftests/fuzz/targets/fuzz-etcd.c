@@ -34,7 +34,7 @@ static struct pbft_mvcc_watch {
 	s64 updates;
 } watches[PENDING_MAX];
 
-static u32 n_pending;
+static u32 n_pending, n_answers;
 
 /* ---- the stub of libpbft --------------------------------------------------------- */
 
@@ -137,16 +137,19 @@ const char *pbft_client_explain(struct pbft_client *c, int err)
 static void answer(void)
 {
 	const struct pbft_mvcc_event event = { version, version };
-	struct pbft_mvcc_response range = {
-		.type = PBFT_MVCC_RANGE, .revision = 3, .kvs = (void *)&version, .n_kvs = 1,
+	const struct pbft_mvcc_response range = {
+		.type = PBFT_MVCC_RANGE, .revision = 3, .kvs = (void *)&version, .n_kvs = 1, .count = 1,
 	};
+	struct pbft_mvcc_response ranges[] = { range, range };
 
 	while (n_pending) {
 		const struct pending p = pending[--n_pending];
 		struct pbft_mvcc_response res = range;
 
 		res.type = p.type;
-		res.responses = &range;
+		res.succeeded = ++n_answers % 4;
+		ranges[1].n_kvs = n_answers % 3 > 0;
+		res.responses = ranges;
 		res.n_responses = 1;
 		p.done(p.arg, p.type ? 0 : -ETIMEDOUT, p.type ? &res : NULL);
 	}
@@ -234,6 +237,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 		return 0;
 	g.epoll = epoll_create1(0);
 	fuzz_check(!socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), "no socket");
+	n_answers = data[1];
 	gateway_init(&g);
 	conn_add(&g, fds[0], &(struct peer){ "the fuzzer", true }, false);
 	encode(&b, data, size);
@@ -248,6 +252,8 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	conn_close_all(&g);
 	answer();
 	conn_run_ready(&g);
+	claims_close(&g);
+	fuzz_check(!g.claims && !g.abandoned_bytes, "claims remain");
 	fuzz_check(list_empty(&g.conns) && !g.buffers.bytes && !g.buffers.shared && !g.n_calls &&
 		   !g.watchers && list_empty(&g.streams),
 		   "%u connections, %zu bytes, %u calls and %u watchers remain", g.n_conns,

@@ -40,8 +40,13 @@ is_ready() { curl -sf --noproxy '*' -o page "$at/readyz"; }
 skip_without curl
 /usr/bin/python3 -c 'import grpc' || skip_all "Python has no module grpc"
 join_all
-gateway app "$port" --advertise-client-url http://g1:1,http://g2:2
-check "the member list has all gateways" says cluster/member/list '{}' '"http://g1:1","http://g2:2"'
+gateway app "$port" --advertise-client-url ' http://g1:1, https://[::1]:2 '
+check "the member list has all gateways" says cluster/member/list '{}' '"http://g1:1","https://\[::1\]:2"'
+for list in 'http://a:1 http://b:2' 'a=http://a:1' 'http://a:1,' 'http://a:1;http://b:2' a:1 http://a \
+	http://:1 http://a:65536 http://::1:2 'http://[a]:1' http://a:1/v3 ftp://a:1 unix://; do
+	pbft-etcd --advertise-client-url "$list" 2>err
+	check "the list '$list' is refused" grep -q 'is not a list of URLs.*(entry [12] ' err
+done
 for id in 10 11 12 13; do says lease/grant "{\"ID\":$id,\"TTL\":3600}" TTL || bail "no lease"; done
 
 check "a free lock is granted, with etcd's key" says lock/lock "$(contender l 10)" "$(b64 l/a)"
@@ -91,4 +96,7 @@ gateway reader $((port + 1))
 check_is "a gateway that may only read is healthy by gRPC" "$(grpc /grpc.health.v1.Health/Check '')" "b'\\x08\\x01'"
 check "and ready" within 120 is_ready
 check "it grants no lock" says lock/lock "$(contender l 10)" 'permission denied'
+agree revoke reader || bail "$(cat err)"
+logs reader 'is revoked'
+check_is "with a revoked key it is NOT_SERVING" "$(grpc /grpc.health.v1.Health/Check '')" "b'\\x08\\x02'"
 done_testing

@@ -67,7 +67,7 @@ int admit_response(struct call *call, size_t bytes, bool complete)
 	if (call->finished)
 		return -ECANCELED;
 	/* Such a call has a series of responses, each with at most one key. */
-	if (call->election)
+	if (call->contender || call->observer)
 		return 0;
 	if (!call->size && bytes <= (g->unadmitted < UNADMITTED_MAX / 4 ? SMALL_RESPONSE : ONE_REPLY)) {
 		set_unadmitted(call, bytes);

@@ -57,6 +57,7 @@ void call_detach(struct call *call)
 {
 	call->detached = true;
 	call->finished = true;
+	call->output_dropped |= call_unread(call) > 0;
 	output_free(&call->out);
 	buf_free(&call->in);
 	drop_request(call);
@@ -67,6 +68,41 @@ void call_detach(struct call *call)
 	if (call->held)
 		pbft_mvcc_readmit(call->conn->g->mvcc);
 	call_wake(call);
+}
+
+/* ---- deadlines ------------------------------------------------------------------- */
+
+/* A page has no deadline here, because it reports the timeout of its request itself. */
+static u64 due_at(const struct call *call)
+{
+	if (call->finished || !call->method || !call->method->service)
+		return U64_MAX;
+	return min(call->deadline ?: U64_MAX, call->answer_by ?: U64_MAX);
+}
+
+static void schedule_expiry(struct call *call)
+{
+	call->conn->calls_due_at = min(call->conn->calls_due_at, due_at(call));
+}
+
+void call_expect_answer(struct call *call)
+{
+	call->answer_by = now_ns() + call->conn->g->timeout;
+	schedule_expiry(call);
+}
+
+void call_expire_all(struct conn *c, u64 now)
+{
+	struct call *call;
+
+	if (now < c->calls_due_at)
+		return;
+	c->calls_due_at = U64_MAX;
+	list_for_each_entry(call, &c->calls, node) {
+		if (now >= due_at(call))
+			call_fail(call, -ETIMEDOUT);
+		schedule_expiry(call);
+	}
 }
 
 /* ---- headers --------------------------------------------------------------------- */
@@ -131,6 +167,7 @@ void call_begin(struct call *call)
 {
 	call->conn->has_called = true;
 	call->method = method_find(call);
+	schedule_expiry(call);
 	if (call->grpc)
 		call->content_type = "application/grpc";
 	if (call->has_origin) {
@@ -151,6 +188,8 @@ void call_begin(struct call *call)
 	} else if (!call->post) {
 		call_refuse(call, GRPC_UNIMPLEMENTED, "%s needs the method POST", call->path);
 		call->http_status = call->grpc ? 200 : 405;
+	} else if (call_is_health_check(call)) {
+		return;
 	} else if (call->conn->g->outage.revoked) {
 		call_fail(call, -EKEYREVOKED);
 	} else if (call->needs_leader && call->conn->g->outage.no_quorum) {
@@ -323,7 +362,7 @@ static void await_input(struct call *call)
 	} else if (partial || !call->method->stream) {
 		call_finish(call, call->grpc ? GRPC_INTERNAL : GRPC_INVALID_ARGUMENT,
 			    "the request ends before its message is complete");
-	} else if (!call->watches && !call->election && !call->executing) {
+	} else if (!call->watches && !call->observer && !call->executing) {
 		call_finish(call, GRPC_OK, "%s", "");
 	}
 }
@@ -375,6 +414,7 @@ static bool run(struct call *call)
 		drop_request(call);
 		watch_close(call);
 		election_close(call);
+		observe_close(call);
 		buf_free(&call->in);
 	}
 	if (call->finished && !call->executing) {
@@ -382,6 +422,7 @@ static bool run(struct call *call)
 		release_large(call);
 	}
 	watch_regulate(call);
+	observe_regulate(call);
 	call_account(call);
 	list_del_init(&call->runnable);
 	if (!call->detached)

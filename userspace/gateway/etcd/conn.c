@@ -253,7 +253,8 @@ static void end_streams(struct conn *c, bool late)
 	struct call *call;
 
 	list_for_each_entry(call, &c->calls, node) {
-		if ((!call_is_stream(call) && !call->election) || call->executing)
+		if ((!call_is_stream(call) && !call->contender) || call->executing ||
+		    (call->answer_by && !call->finished))
 			continue;
 		if (late && call->finished)
 			conn_abort_call(call);
@@ -300,6 +301,7 @@ void conn_tick(struct gateway *g, u64 now)
 			c->ping = PING_OVERDUE;
 			conn_schedule(c);
 		}
+		call_expire_all(c, now);
 		if (g->stopping_since)
 			drain(c, now);
 	}

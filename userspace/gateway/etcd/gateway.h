@@ -4,8 +4,8 @@
  *
  * A connection (conn.c) speaks HTTP/1.1 or HTTP/2, and carries calls. A call (call.c) is one HTTP
  * exchange with gRPC or JSON messages. It passes each message to the handler of its method (kv.c,
- * lease.c, watch.c, status.c). Handlers and callbacks only append to a call's output and wake the
- * call. Connections do all I/O and free the calls later, in conn_run_ready().
+ * lease.c, watch.c, election.c, status.c). Handlers and callbacks only append to a call's output and
+ * wake the call. Connections do all I/O and free the calls later, in conn_run_ready().
  */
 #ifndef PBFT_GATEWAY_ETCD_GATEWAY_H
 #define PBFT_GATEWAY_ETCD_GATEWAY_H
@@ -97,7 +97,8 @@ struct gateway {
 	u32 id, max_txn_ops;
 	u64 cluster_id;
 	u64 timeout, progress_interval, retention;	/* all three in ns */
-	char *advertise[URLS_MAX];
+	char *advertise[URLS_MAX];	/* these point into @advertise_text */
+	char *advertise_text;
 	u32 n_advertised;
 	struct tls *tls;
 	int epoll;
@@ -119,6 +120,11 @@ struct gateway {
 	struct list_head streams;
 	bool progress_due;		/* some watch stream has a progress notification pending */
 	u32 watchers;
+
+	/* The keys of Lock and Campaign (claim.c). */
+	void *claims;			/* a tree of tsearch(3) */
+	struct list_head abandoned;	/* those whose calls have ended */
+	size_t abandoned_bytes;
 
 	/* The state of outage detection and automatic compaction (monitor.c). */
 	struct outage outage;
@@ -179,6 +185,7 @@ struct conn {
 	struct buf in, out;
 	size_t out_at;
 	u64 opened_at;
+	u64 calls_due_at;		/* no call times out before this */
 	u64 blocked_since;		/* since when the socket has taken no output, or 0 */
 	u64 close_at;			/* the output is shut down: see peer_discard_input() */
 	enum { GOAWAY_NONE, GOAWAY_ANNOUNCED, GOAWAY_DUE, GOAWAY_SENT } goaway;
@@ -202,6 +209,7 @@ struct call {
 	const struct method *method;
 	s32 stream_id;			/* HTTP/2 stream id; 0 for HTTP/1.1 */
 	bool detached;			/* the client has gone, or has the whole response */
+	bool output_dropped;		/* it has gone before all output was sent */
 
 	/* Taken from the request's HTTP headers. */
 	char path[160];
@@ -217,6 +225,7 @@ struct call {
 	ProtobufCMessage *request;	/* the request that is decoded but not yet executed */
 	size_t request_len;
 	u32 executing;
+	u64 answer_by;			/* see call_expect_answer(); 0: it expects none */
 	bool needs_no_quorum;		/* @reply gets NULL if the cluster does not answer soon */
 	bool counted;			/* in conn->requests */
 	enum size_class size;
@@ -224,7 +233,8 @@ struct call {
 	size_t unadmitted, unread_lists;	/* its shares of these fields of struct gateway */
 	void (*reply)(struct call *call, const struct pbft_mvcc_response *res);
 	struct watch_stream *watches;
-	struct election *election;
+	struct contender *contender;
+	struct observer *observer;
 
 	struct output out;
 	bool responding;		/* the protocol has sent the response's headers */
@@ -248,7 +258,7 @@ void conn_event(struct conn *c, u32 events);
 void conn_schedule(struct conn *c);
 /* Serve each connection that has pending work once. */
 void conn_run_ready(struct gateway *g);
-/* Run the timers of handshakes, PINGs, vanished peers and the gateway's stop. */
+/* Run the timers of calls, handshakes, PINGs, vanished peers and the gateway's stop. */
 void conn_tick(struct gateway *g, u64 now);
 /* Fail the calls that the cluster has not answered. */
 void conn_give_up(struct gateway *g);
@@ -296,6 +306,10 @@ void call_output_take(struct call *call, u8 *to, size_t len);
 /* Called when the HTTP layer no longer refers to the call, so that it may be freed. */
 void call_detach(struct call *call);
 void call_wake(struct call *call);
+/* Let the call time out after --timeout, while it waits for a request that is not its own. */
+void call_expect_answer(struct call *call);
+/* End the connection's calls whose time is up. */
+void call_expire_all(struct conn *c, u64 now);
 /* Process the connection's calls that call_wake() has queued. Return false to close it. */
 bool call_run_all(struct conn *c);
 
@@ -369,8 +383,17 @@ void election_campaign(struct call *call, const void *request);
 void election_unlock(struct call *call, const void *request);
 void election_proclaim(struct call *call, const void *request);
 void election_resign(struct call *call, const void *request);
-void election_leader(struct call *call, const void *request);
 void election_close(struct call *call);
+
+/* Repeat the withdrawals of contenders' keys that have failed. */
+void claims_tick(struct gateway *g);
+/* Give up the remaining withdrawals. Call this after pbft_mvcc_close(). */
+void claims_close(struct gateway *g);
+
+void observe_leader(struct call *call, const void *request);
+/* Pause or resume the observer's watch, like watch_regulate(). */
+void observe_regulate(struct call *call);
+void observe_close(struct call *call);
 
 void watch_handle(struct call *call, const void *request);
 /* Return true while the stream's decoded request has to wait for the creation of watches. */
@@ -400,11 +423,19 @@ void status_members(struct call *call, const void *request);
 void status_alarm(struct call *call, const void *request);
 void status_nothing(struct call *call, const void *request);
 void status_authenticate(struct call *call, const void *request);
+/* Set the advertised URLs of the struct @gateway. Return NULL, or what @text should have been. */
+const char *status_parse_urls(void *gateway, const char *text);
 
 void health_version(struct call *call, const void *request);
 void health_check(struct call *call, const void *request);
 void metrics_page(struct call *call, const void *request);
 void metrics_count(struct call *call);
+
+/* A health check reports a cluster that does not serve the gateway in its reply, not as an error. */
+static inline bool call_is_health_check(const struct call *call)
+{
+	return call->method->handle == health_check;
+}
 
 /* ---- monitor.c ------------------------------------------------------------------- */
 

@@ -71,9 +71,13 @@ static void status_read(struct call *call, const struct pbft_mvcc_response *res)
 void health_check(struct call *call, const void *request)
 {
 	const struct gateway *g = call->conn->g;
+	const Pb__HealthCheck *m = request;
 
-	if (g->outage.revoked || has_parameter(call, "serializable=true") ||
-	    has_parameter(call, "exclude=linearizable_read"))
+	/* Like etcd, the gateway knows only the empty name, which stands for the whole server. */
+	if (m && m->service.len)
+		call_finish(call, GRPC_NOT_FOUND, "unknown service");
+	else if (g->outage.revoked || has_parameter(call, "serializable=true") ||
+		 has_parameter(call, "exclude=linearizable_read"))
 		send_health(call, !g->outage.revoked && !g->outage.wrong_service);
 	else if (g->outage.no_quorum)
 		send_health(call, false);

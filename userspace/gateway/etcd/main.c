@@ -30,7 +30,8 @@ static const char usage[] =
 "                       client connected to\n"
 "      --auto-compaction-retention TIME\n"
 "                       discard history older than TIME, in hours if it has no unit;\n"
-"                       default 0, which keeps all history\n"
+"                       by default only the cluster's setting Retain discards history,\n"
+"                       and a cluster from pbftctl init keeps an hour\n"
 "      --max-txn-ops N  the most operations in a list of a transaction; default 128;\n"
 "                       the cluster accepts at most 1024\n"
 "      --watch-progress-notify-interval TIME\n"
@@ -43,20 +44,6 @@ static struct gateway gateway = {
 };
 static const char *tls_cert, *tls_key, *tls_client_ca;
 static struct values tls_client_names;
-
-static const char *parse_urls(void *arg, const char *text)
-{
-	struct gateway *g = arg;
-	char *rest = strdup(text);
-
-	free(g->advertise[0]);
-	for (g->n_advertised = 0; rest && g->n_advertised < URLS_MAX;) {
-		g->advertise[g->n_advertised] = strsep(&rest, ",");
-		if (!strstr(g->advertise[g->n_advertised++], "://"))
-			return "a URL such as https://host.example:2379";
-	}
-	return rest || !g->n_advertised ? "a list of at most 256 URLs" : NULL;
-}
 
 static bool open_tls(struct gateway *g)
 {
@@ -89,7 +76,9 @@ static void begin_stop(struct gateway *g, struct runtime *rt, u64 now)
 
 static bool has_stopped(const struct gateway *g, const struct runtime *rt)
 {
-	return g->failed || (rt->stop_by && (!g->n_conns || now_ns() >= rt->stop_by + LINGER_TIME));
+	const bool idle = !g->n_conns && !g->claims;
+
+	return g->failed || (rt->stop_by && (idle || now_ns() >= rt->stop_by + LINGER_TIME));
 }
 
 static void tick(struct gateway *g, struct runtime *rt, u64 now)
@@ -104,6 +93,7 @@ static void tick(struct gateway *g, struct runtime *rt, u64 now)
 	limits_tick(g, now);
 	monitor_tick(g, now);
 	watch_tick(g, now);
+	claims_tick(g);
 }
 
 static int loop(struct gateway *g, struct runtime *rt)
@@ -164,6 +154,7 @@ static int serve(struct gateway *g, struct runtime *rt)
 	pbft_mvcc_close(g->mvcc);
 	g->mvcc = NULL;
 	conn_run_ready(g);
+	claims_close(g);
 	return ret;
 }
 
@@ -177,7 +168,7 @@ int main(int argc, char **argv)
 		{ "tls-key", .value = &tls_key },
 		{ "tls-client-ca", .value = &tls_client_ca, .claims = 11 },
 		{ "tls-client-name", .values = &tls_client_names },
-		{ "advertise-client-url", .parse = parse_urls, .to = g },
+		{ "advertise-client-url", .parse = status_parse_urls, .to = g },
 		{ "auto-compaction-retention", .number = &g->retention,
 		  .range = TIME_IN(HOUR, 0, TIME_LIMIT) },
 		{ "max-txn-ops", .number32 = &g->max_txn_ops, .range = NUMBER(1, U32_MAX) },

@@ -17,6 +17,7 @@ void gateway_init(struct gateway *g)
 	INIT_LIST_HEAD(&g->conns);
 	INIT_LIST_HEAD(&g->ready);
 	INIT_LIST_HEAD(&g->streams);
+	INIT_LIST_HEAD(&g->abandoned);
 }
 
 static void log_space(const struct gateway *g, bool was_full)

@@ -299,9 +299,9 @@ static void answer(const struct submitted *s, int err, const struct pbft_mvcc_re
 	 */
 	if (s->type == PBFT_MVCC_RENEW && !call->finished &&
 	    (err == PBFT_MVCC_LEASE_NOT_FOUND ||
-	     (err == PBFT_MVCC_DENIED && call->method->handle == health_check)))
+	     (err == PBFT_MVCC_DENIED && call_is_health_check(call))))
 		call->reply(call, &expired);
-	else if (err && call->method->service && !call->needs_no_quorum)
+	else if (err && !call_is_health_check(call) && !call->needs_no_quorum)
 		call_fail(call, err);
 	else if (!call->finished)
 		/* After an error @res is NULL, which a page such as /health reports itself. */
@@ -336,7 +336,7 @@ void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 	struct submitted *s = malloc(sizeof(*s));
 	struct conn *c = call->conn;
 	const u64 now = now_ns();
-	u64 timeout = call->method->service ? c->g->timeout : min(c->g->timeout, HEALTH_TIMEOUT);
+	u64 timeout = call_is_health_check(call) ? min(c->g->timeout, HEALTH_TIMEOUT) : c->g->timeout;
 	int err;
 
 	if (call->deadline > now)

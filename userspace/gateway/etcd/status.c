@@ -3,8 +3,11 @@
  * The methods that describe the cluster. The gateway presents itself as the only
  * member and as the leader, because etcd's clients would try to connect to any other listed member.
  */
+#include <arpa/inet.h>
+#include <ctype.h>
 #include <netdb.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -126,4 +129,97 @@ void status_nothing(struct call *call, const void *request)
 void status_authenticate(struct call *call, const void *request)
 {
 	call_fail(call, ERR_AUTH_DISABLED);
+}
+
+/* ---- the URLs of the member list, to which clients will connect ------------------ */
+
+#define HOST_CHARS	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
+
+static char *trim(char *text)
+{
+	size_t len = strlen(text);
+
+	while (len && isspace((u8)text[len - 1]))
+		text[--len] = 0;
+	while (isspace((u8)*text))
+		text++;
+	return text;
+}
+
+/* Return what follows the host name or the bracketed IPv6 address at @text, or NULL. */
+static const char *skip_host(const char *text)
+{
+	const char *end = text + strspn(text, HOST_CHARS);
+	char address[INET6_ADDRSTRLEN];
+	struct in6_addr parsed;
+
+	if (*text != '[')
+		return end > text ? end : NULL;
+	end = strchr(text, ']');
+	if (!end)
+		return NULL;
+	/* A zone may follow the address. */
+	snprintf(address, sizeof(address), "%.*s", (int)strcspn(text + 1, "%]"), text + 1);
+	return inet_pton(AF_INET6, address, &parsed) == 1 ? end + 1 : NULL;
+}
+
+static const char *check_address(const char *text)
+{
+	const char *rest = skip_host(text);
+	unsigned long port;
+	char *end;
+
+	if (!rest)
+		return "has no host name, IPv4 address, or IPv6 address in brackets";
+	if (*rest != ':' || !isdigit((u8)rest[1]))
+		return "has no port after its host";
+	port = strtoul(rest + 1, &end, 10);
+	if (!port || port > 65535)
+		return "has a port outside 1 to 65535";
+	return *end && strcmp(end, "/") ? "goes on after its port" : NULL;
+}
+
+/* Return what is wrong with @url, or NULL. */
+static const char *check_url(const char *url)
+{
+	static const char *const schemes[] = { "http://", "https://", "unix://", "unixs://" };
+
+	if (!*url)
+		return "is empty";
+	for (const char *p = url; *p; p++)
+		if (!isgraph((u8)*p))
+			return "has a blank or a character outside ASCII";
+	for (size_t i = 0; i < ARRAY_SIZE(schemes); i++) {
+		const size_t len = strlen(schemes[i]);
+
+		if (strncmp(url, schemes[i], len))
+			continue;
+		if (schemes[i][0] == 'h')
+			return check_address(url + len);
+		return url[len] ? NULL : "has no path";
+	}
+	return "does not begin with http://, https://, unix:// or unixs://";
+}
+
+const char *status_parse_urls(void *gateway, const char *text)
+{
+	static char wanted[200];
+	struct gateway *g = gateway;
+	char *rest = strdup(text);
+
+	free(g->advertise_text);
+	g->advertise_text = rest;
+	for (g->n_advertised = 0; rest && g->n_advertised < URLS_MAX;) {
+		char *url = trim(strsep(&rest, ","));
+		const char *problem = check_url(url);
+
+		g->advertise[g->n_advertised++] = url;
+		if (!problem)
+			continue;
+		snprintf(wanted, sizeof(wanted),
+			 "a list of URLs such as https://g1:2379,https://g2:2379 (entry %u %s)",
+			 g->n_advertised, problem);
+		return wanted;
+	}
+	return rest || !g->n_advertised ? "a list of at most 256 URLs" : NULL;
 }
