@@ -45,8 +45,68 @@ restart_replicas()
 	done
 )
 
+# manifest: print kpbft.yaml as UTF-8 with plain line ends, however an editor has saved it
+manifest()
+(
+	case $(od -An -N2 -tx1 kpbft.yaml) in
+	' ff fe' | ' fe ff') encoding=UTF-16 ;;
+	*) encoding=UTF-8 ;;
+	esac
+	text=$(iconv -f $encoding -t UTF-8 kpbft.yaml) || {
+		echo "kpbft.yaml must exist, and be text in UTF-8 or UTF-16" >&2
+		exit 1
+	}
+	printf '%s\n' "$text" | LC_ALL=C sed '1s/^\xef\xbb\xbf//; s/[[:space:]]*$//'
+)
+
+# edit_manifest COMMAND...: pass kpbft.yaml through the command, and keep it if that fails
+edit_manifest()
+(
+	text=$(manifest) && text=$(printf '%s\n' "$text" | "$@") && printf '%s\n' "$text" >kpbft.yaml
+)
+
+# list_replicas: print the names of the replicas in kpbft.yaml
+list_replicas() { manifest | sed -n 's/^# Begin //p' | grep .; }
+
+# part_for REPLICA: print its part of kpbft.yaml
+part_for()
+{
+	if [ "$(manifest | grep -xE "# (Begin|End) $1" | xargs)" != "# Begin $1 # End $1" ]; then
+		echo "kpbft.yaml needs one line \"# Begin $1\" before that replica, and one \"# End $1\" after it" >&2
+		return 1
+	fi
+	manifest | sed -n "/^# Begin $1\$/,/^# End $1\$/p"
+}
+
+# copy_part REPLICA NEW: describe the replica NEW in kpbft.yaml like an existing one
+copy_part()
+(
+	if list_replicas | grep -qxF "$2"; then
+		echo "kpbft.yaml has $2 already" >&2
+		exit 1
+	fi
+	part=$(part_for "$1") && edit_manifest cat &&
+		printf '%s\n' "$part" | sed "s/\\b$1\\b/$2/g" >>kpbft.yaml
+)
+
+# delete_part REPLICA: remove it from kpbft.yaml
+delete_part() { part_for "$1" >/dev/null && edit_manifest sed "/^# Begin $1\$/,/^# End $1\$/d"; }
+
+# set_image IMAGE: use this image for all pods of kpbft.yaml
+set_image() { edit_manifest sed "s|image: .*|image: $1|"; }
+
+# omit_placeholders: remove the EndpointSlices from kpbft.yaml, each with the "---" that follows it
+omit_placeholders() { edit_manifest sed '\|^apiVersion: discovery.k8s.io/|,/^---$/d'; }
+
 # fit_budget: let the disruption budget in kpbft.yaml keep all of its replicas but one
-fit_budget() { sed -i "s/minAvailable: .*/minAvailable: $(($(grep -c '^# Begin ' kpbft.yaml) - 1))/" kpbft.yaml; }
+fit_budget()
+(
+	if ! names=$(list_replicas); then
+		echo 'kpbft.yaml has no line "# Begin REPLICA"' >&2
+		exit 1
+	fi
+	edit_manifest sed "s/minAvailable: .*/minAvailable: $(($(echo "$names" | wc -l) - 1))/"
+)
 
 # refresh: fetch the current cluster file, for this directory and for gateways that start later
 refresh()

@@ -5,9 +5,10 @@
 # The replicas come last, and differ only in their names. Each has its own Secret, because a node
 # can read all of a Secret that one of its pods mounts. That takes a StatefulSet for each.
 #
-# Each also has an EndpointSlice with a placeholder, which is never ready and gets no traffic.
-# kube-proxy 1.34 forgets the UDP flows to a deleted pod only if the Service has a "serving" endpoint.
-# The new pod is none until it is ready, and it cannot become ready without those flows.
+# Each also has an EndpointSlice with a placeholder, which is only for kube-proxy. Version 1.34 forgets
+# the UDP flows to a deleted pod only if the Service has a "serving" endpoint. The new pod is none until
+# it is ready, and it cannot become ready without those flows. kube-proxy sends the placeholder nothing,
+# because it is not ready. A replacement such as Cilium may, so leave the EndpointSlices out with one.
 apiVersion: v1
 kind: Namespace
 metadata:
