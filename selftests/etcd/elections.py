@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
-"""elections.py GATEWAY PID OTHER_GATEWAY REPLICA_PID...: calls that end early, and observers.
+"""elections.py GATEWAY PID OTHER HASTY REPLICA_PID...: calls that end early, and observers.
 
-The first gateway has a short --timeout. The last case ends it.
+OTHER and HASTY are gateways too, of which HASTY has a short --timeout. The last case ends GATEWAY.
 """
 import contextlib
 import itertools
@@ -17,8 +17,8 @@ from cases import WAIT_MAX, Server, equal, pb, run, until
 from contenders import GrpcCall, JsonCall, candidates, observe
 from raw import connect
 
-gateway, other = Server(sys.argv[1]), Server(sys.argv[3])
-gateway_pid, replicas = int(sys.argv[2]), [int(pid) for pid in sys.argv[4:]]
+gateway, other, hasty = Server(sys.argv[1]), Server(sys.argv[3]), Server(sys.argv[4])
+gateway_pid, replicas = int(sys.argv[2]), [int(pid) for pid in sys.argv[5:]]
 lease_ids = itertools.count(1)
 EXPIRED = 4, "context deadline exceeded"
 
@@ -43,11 +43,11 @@ def queue(name: bytes) -> list[int]:
     return [kv.lease for kv in candidates(other, name)]
 
 
-def settle() -> None:
+def settle(server: Server = gateway) -> None:
     """Wait for the gateway's outstanding write, and for the two transactions that may follow it."""
     def is_ordered() -> bool:
         with contextlib.suppress(grpc.RpcError):
-            return bool(gateway.put(b"settled"))
+            return bool(server.put(b"settled"))
         return False
 
     for _ in range(3):
@@ -71,9 +71,10 @@ def late_answers() -> None:
             give_up(b"late", leases[1])
         give_up(b"late", leases[2], "Campaign")
         lost.cancel()
-        equal(GrpcCall(gateway, "Lock", name=b"late", lease=leases[3]).result(),
+        equal(GrpcCall(hasty, "Lock", name=b"late", lease=leases[3]).result(),
               (14, "etcdserver: request timed out"))
     settle()
+    settle(hasty)
     until(lambda: not queue(b"late"))
 
 
@@ -81,11 +82,15 @@ def late_withdrawal() -> None:
     """a withdrawal outlasts a pause that is longer than --timeout"""
     holder, waiter = new_lease(), new_lease()
     lock(b"outlast", holder)
-    call = GrpcCall(gateway, "Lock", name=b"outlast", lease=waiter)
-    until(lambda: queue(b"outlast") == [holder, waiter])
+    # On a busy machine the call may time out before it has queued.
+    while True:
+        call = GrpcCall(hasty, "Lock", name=b"outlast", lease=waiter)
+        until(lambda: call.future.done() or queue(b"outlast") == [holder, waiter])
+        if not call.future.done():
+            break
     with paused(*replicas):
         call.cancel()
-        equal(GrpcCall(gateway, "Leader", name=b"outlast").result()[0], 14)
+        equal(GrpcCall(hasty, "Leader", name=b"outlast").result()[0], 14)
     until(lambda: queue(b"outlast") == [holder])
 
 
@@ -95,8 +100,7 @@ def retry_here() -> None:
     with paused(*replicas):
         give_up(b"retry", lease)
         retry = GrpcCall(gateway, "Lock", name=b"retry", lease=lease)
-    while isinstance(retry.result(), tuple):
-        retry = GrpcCall(gateway, "Lock", name=b"retry", lease=lease)
+    assert retry.result().key
     with paused(*replicas):
         give_up(b"retry", lease)
     settle()
@@ -148,6 +152,9 @@ def bounded() -> None:
         assert any(attempt(b"full/%d" % n) == (8, "etcdserver: too many requests")
                    for n in range(400))
     until(lambda: attempt(b"full/again")[0] != 8)
+    # Large writes take turns, so this one follows those of the contenders.
+    gateway.put(b"large", bytes(1 << 20))
+    settle()
     until(lambda: not queue(b"full"))
 
 

@@ -7,13 +7,21 @@
 # shellcheck source=selftests/etcd/lib.sh
 . "$USER_TEST/selftests/etcd/lib.sh"
 
+# serve ID ENDPOINT TIMEOUT: start a further gateway
+serve()
+{
+	"$bin/pbft-etcd" -c cluster.conf -k "keys/client-$1.key" -l "$2" --timeout "$3" 2>"log.$1" &
+	pids="$pids $!"
+	within 60 grep -qs listening "log.$1" || bail "pbft-etcd does not listen: $(cat "log.$1")"
+}
+
 needs_modules etcd3 h2
+other=127.0.0.1:$((port + 1)) hasty=127.0.0.1:$((port + 2))
 start_cluster
-start_gateway --timeout 3
-other=127.0.0.1:$((port + 1))
-"$bin/pbft-etcd" -c cluster.conf -k keys/client-102.key -l "$other" 2>other.log &
-pids="$pids $!"
-within 60 grep -qs listening other.log || bail "pbft-etcd does not listen: $(cat other.log)"
-cases elections.py "$endpoint" "$gateway" "$other" "$replica_0" "$replica_1" "$replica_2" "$replica_3"
+start_gateway --timeout 120
+serve 102 "$other" 120
+serve 103 "$hasty" 2
+cases elections.py "$endpoint" "$gateway" "$other" "$hasty" \
+	"$replica_0" "$replica_1" "$replica_2" "$replica_3"
 check "the gateway has ended" within 60 gone "$gateway"
 done_testing
