@@ -29,7 +29,10 @@ u64 random_state;
 
 static struct pbft_cluster cluster;
 static u64 shared_uses;
-static struct pbft_transport transport = { .guard.shared_uses = &shared_uses };
+static bool unforked = true;
+static struct pbft_transport transport = {
+	.guard = { .shared_uses = &shared_uses, .unforked = &unforked },
+};
 static struct pbft_client client;
 static struct pbft_voters voters;
 static struct pbft_ticker ticker[VOTERS];

@@ -178,6 +178,7 @@ void pbft_client_end(struct pbft_client *c, int err)
 	u64 t;
 
 	c->stale = true;	/* keeps the callbacks that run below from submitting operations */
+	pbft_client_fail_orphans(c);
 	pbft_client_read_end(c, err);
 	for (t = c->oldest; t < c->next_t; t++) {
 		struct slot *s = slot_of(c, t);
@@ -215,6 +216,7 @@ void pbft_client_free(struct pbft_client *c)
 	free_slots(c->reads, c->reads_used);
 	clear_peers(c);
 	explicit_bzero(c->private_key, sizeof(c->private_key));
+	free(c->orphans);
 	free(c->votes);
 	free(c->peers);
 	free(c);
@@ -414,6 +416,11 @@ void pbft_client_call_back(struct pbft_client *c, struct callback *callback, int
 		c->result_len = (7 * c->result_len + len) / 8;
 	if (!callback->owed)
 		return;
+	if (c->orphaning) {
+		c->orphans[c->n_orphans++] = *callback;
+		callback->owed = false;
+		return;
+	}
 	if (!err && is_dropped(status, result, len))
 		err = -ENODATA;
 	callback->owed = false;
@@ -456,13 +463,15 @@ void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 
 int pbft_client_fd(const struct pbft_client *c)
 {
-	return c ? c->transport->fd : -EINVAL;
+	return c ? pbft_transport_fd(c->transport) : -EINVAL;
 }
 
 u64 pbft_client_deadline(const struct pbft_client *c)
 {
 	u64 at, t;
 
+	if (c && (c->n_orphans || pbft_transport_is_forked(c->transport)))
+		return 0;
 	if (!c || !client_waits(c))
 		return U64_MAX;
 	at = min(pbft_client_hello_due(c), pbft_client_read_deadline(c));

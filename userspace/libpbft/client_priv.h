@@ -182,8 +182,10 @@ struct pbft_client {
 	/* Moving average of result sizes. It limits how many operations share one request. */
 	u32 result_len;
 	u32 owed;		/* number of callbacks that have not run yet */
-	/* Number of calls of <pbft/mvcc.h> in progress. They queue operations of their own. */
-	u32 calls;
+	/* Those of them that a child of fork() has inherited, and that are to get -ESTALE. */
+	struct callback *orphans;
+	u32 n_orphans;
+	bool orphaning;		/* callbacks are added to @orphans instead of being run */
 	int called;		/* callbacks run during the current pbft_client_poll() */
 	struct slot slots[PBFT_CLIENT_WINDOW];
 	/* Slots for unordered reads. Reads are numbered separately from ordered requests. */
@@ -411,6 +413,9 @@ static inline bool is_dropped(u8 status, const void *result, u32 len)
 	return status == PBFT_ST_APP_ERROR && len == strlen(PBFT_DROPPED_TEXT) &&
 	       !memcmp(result, PBFT_DROPPED_TEXT, len);
 }
+
+/* fork.c */
+void pbft_client_fail_orphans(struct pbft_client *c);
 
 /* session.c */
 /*

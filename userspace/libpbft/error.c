@@ -100,8 +100,10 @@ const char *pbft_client_explain(struct pbft_client *c, int err)
 {
 	FILE *f;
 
-	if (c && err == -ESTALE && c->transport->guard.lost)
-		return "another process has used this client since fork(), and only that process gets the results of operations submitted before the fork";
+	if (c && err == -ESTALE && !pbft_transport_is_ours(c->transport))
+		return "this client belongs to the process that opened it before fork(), and no other client id is available for this process";
+	if (c && err == -ESTALE && c->transport->generation && !c->stale)
+		return "the operation, watch or lock is from before fork(), and belongs to the parent process";
 	if (!c || err != -ETIMEDOUT)
 		return pbft_client_strerror(err);
 	f = fmemopen(c->explained, sizeof(c->explained) - 1, "w");

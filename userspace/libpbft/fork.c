@@ -1,42 +1,102 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Detects that two processes use copies of one transport after fork().
+ * Keeps a child of fork() from acting for its parent.
  *
- * Both copies would give the same session and request number to different operations, and the
- * replicas would answer the second with the cached result of the first. The transport therefore
- * counts its uses twice: in private memory, which fork() copies, and in a page that stays shared
- * after fork(). The first process to use the transport after fork() advances both counters and
- * keeps the transport; in every other process the counters differ from then on. Comparing process
- * ids instead would break programs that open a client and then daemonize.
+ * A transport belongs to the process that has opened it. Its copy in a child sends and receives
+ * nothing. When the child first uses the copy, it gets its own socket and its own client ids
+ * (subclient.c), and the operations from before fork() fail there with -ESTALE.
  *
- * In a process that does not keep the transport, the operations from before fork() fail with
- * -ESTALE. That process then continues with its own socket and its own client ids (subclient.c).
+ * The exception is a program that opens a client and then daemonizes. A child succeeds its parent,
+ * with the sessions and all that is outstanding, if two conditions hold:
+ *
+ *  - The parent has exited or closed the transport. The owner holds a POSIX lock on the socket,
+ *    which fork() does not copy, and which the kernel releases in both cases.
+ *  - No process has used the transport since fork(). Otherwise two would give the same request
+ *    number to different operations. The transport counts its uses twice for that: in private
+ *    memory, and in a page that stays shared after fork().
  */
 #include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "pack.h"
 
+/* A daemon may run before its parent has exited, so it waits this long for that. */
+#define PARENT_EXIT_MS	1000
+
+static void *map_page(int flags)
+{
+	void *page = mmap(NULL, sizeof(long), PROT_READ | PROT_WRITE, flags | MAP_ANONYMOUS, -1, 0);
+
+	return page == MAP_FAILED ? NULL : page;
+}
+
+static void unmap_page(void *page)
+{
+	if (page)
+		munmap(page, sizeof(long));
+}
+
+static void note_process(struct fork_guard *g)
+{
+	g->pid = getpid();
+	if (g->unforked)
+		*g->unforked = true;
+}
+
 int pbft_fork_guard_init(struct fork_guard *g)
 {
-	void *page = mmap(NULL, sizeof(*g->shared_uses), PROT_READ | PROT_WRITE,
-			  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-
-	if (page == MAP_FAILED)
-		return -ENOMEM;
-	g->shared_uses = page;
-	return 0;
+	g->shared_uses = map_page(MAP_SHARED);
+	g->unforked = map_page(MAP_PRIVATE);
+	if (g->unforked && madvise(g->unforked, sizeof(long), MADV_WIPEONFORK)) {
+		unmap_page(g->unforked);
+		g->unforked = NULL;
+	}
+	note_process(g);
+	return g->shared_uses ? 0 : -ENOMEM;
 }
 
 void pbft_fork_guard_free(struct fork_guard *g)
 {
-	if (g->shared_uses)
-		munmap(g->shared_uses, sizeof(*g->shared_uses));
+	unmap_page(g->shared_uses);
+	unmap_page(g->unforked);
 }
 
-static bool claim(struct fork_guard *g)
+bool pbft_transport_lock_socket(const struct pbft_transport *t)
 {
+	return !fcntl(t->fd, F_SETLK, &(struct flock){ .l_type = F_WRLCK });
+}
+
+static bool is_unused(const struct fork_guard *g)
+{
+	return __atomic_load_n(g->shared_uses, __ATOMIC_SEQ_CST) == g->uses;
+}
+
+/* A daemon is recognized by its call of setsid(). Other children do not wait. */
+static bool succeed_parent(struct pbft_transport *t)
+{
+	const u32 wait_ms = getsid(t->guard.pid) != getsid(0) ? PARENT_EXIT_MS : 0;
+
+	for (u32 ms = 0; is_unused(&t->guard); ms++) {
+		if (pbft_transport_lock_socket(t))
+			return true;
+		if (ms == wait_ms)
+			break;
+		usleep(1000);
+	}
+	return false;
+}
+
+static bool claim(struct pbft_transport *t)
+{
+	struct fork_guard *g = &t->guard;
+
+	if (pbft_transport_is_forked(t)) {
+		g->lost = g->lost || !succeed_parent(t);
+		note_process(g);
+	}
 	if (!g->lost && __sync_bool_compare_and_swap(g->shared_uses, g->uses, g->uses + 1))
 		g->uses++;
 	else
@@ -44,27 +104,55 @@ static bool claim(struct fork_guard *g)
 	return !g->lost;
 }
 
-static bool may_reopen(const struct pbft_transport *t)
+static bool prepare_client(struct pbft_client *c)
 {
-	const struct pbft_client *c;
+	struct callback *orphans;
 
+	if (!c->sub.enabled)
+		return false;
+	orphans = reallocarray(c->orphans, c->owed + 1, sizeof(*orphans));
+	c->orphans = orphans ?: c->orphans;
+	return orphans;
+}
+
+static bool may_reopen(struct pbft_transport *t)
+{
+	struct pbft_client *c;
+
+	if (t->calling)
+		return false;
 	list_for_each_entry(c, &t->clients, entry)
-		if (c->owed || c->calls || !c->sub.enabled)
+		if (!prepare_client(c))
 			return false;
-	return !t->calling;
+	return true;
+}
+
+/* We may have been called to submit an operation, so callbacks must wait for the next poll. */
+static void orphan_operations(struct pbft_client *c)
+{
+	c->orphaning = true;
+	pbft_client_end(c, -ESTALE);
+	c->orphaning = false;
+	client_activate(c);
+}
+
+void pbft_client_fail_orphans(struct pbft_client *c)
+{
+	while (c->n_orphans && !c->orphaning) {
+		struct callback oldest = c->orphans[0];
+
+		memmove(c->orphans, c->orphans + 1, --c->n_orphans * sizeof(oldest));
+		pbft_client_call_back(c, &oldest, -ESTALE, 0, NULL, 0);
+	}
 }
 
 static void reopen_client(struct pbft_client *c)
 {
-	/* Forget the requests that timed out before fork(). The other process retransmits them. */
-	for (u32 i = 0; i < PBFT_CLIENT_WINDOW; i++)
-		c->slots[i].state = SLOT_FREE;
+	orphan_operations(c);
 	for (u32 i = 0; c->cluster->encrypt && i < c->n; i++)
 		pbft_link_reseed(&c->peers[i].link);
 	c->oldest = c->next_t;
 	c->undecided = 0;
-	for (u32 i = 0; i < c->reads_used; i++)
-		c->reads[i].state = SLOT_FREE;
 	c->reading = 0;
 	c->reading_bulk = 0;
 	if (c->packer)
@@ -85,8 +173,12 @@ static bool reopen(struct pbft_transport *t)
 		pbft_fork_guard_free(&guard);
 		return false;
 	}
+	/* This discards the datagrams that the parent had queued, because the old guard is lost. */
+	pbft_transport_flush(t);
 	pbft_fork_guard_free(&t->guard);
 	t->guard = guard;
+	t->generation++;
+	pbft_transport_lock_socket(t);
 	if (t->follow)
 		pbft_cert_fetch_end(&t->follow->ask);
 	/*
@@ -97,7 +189,6 @@ static bool reopen(struct pbft_transport *t)
 		close(t->locks);
 	t->locks = -1;
 	t->machine = 0;
-	t->opener = getpid();
 	list_for_each_entry(c, &t->clients, entry)
 		reopen_client(c);
 	return true;
@@ -105,10 +196,5 @@ static bool reopen(struct pbft_transport *t)
 
 bool pbft_transport_claim(struct pbft_transport *t)
 {
-	return claim(&t->guard) || reopen(t);
-}
-
-bool pbft_transport_owns_ids(const struct pbft_transport *t)
-{
-	return t->opener == getpid() && *t->guard.shared_uses == t->guard.uses;
+	return claim(t) || reopen(t);
 }

@@ -21,6 +21,10 @@
  */
 void pbft_transport_flush(struct pbft_transport *t)
 {
+	if (!pbft_transport_is_ours(t)) {
+		t->tx.count = 0;
+		t->tx.packets = 0;
+	}
 	pbft_udp_tx_send(&t->tx);
 	t->frags = 0;
 	t->encrypted_len = 0;

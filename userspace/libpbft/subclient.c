@@ -82,7 +82,7 @@ static bool set_lock(struct pbft_client *c, u32 index, short type)
 
 void pbft_subclient_release(struct pbft_client *c)
 {
-	if (c->sub.locked)
+	if (c->sub.locked && pbft_transport_is_ours(c->transport))
 		set_lock(c, c->sub.index, F_UNLCK);
 	c->sub.locked = false;
 }
@@ -93,7 +93,7 @@ void pbft_subclient_release(struct pbft_client *c)
  */
 void pbft_subclient_end(struct pbft_client *c)
 {
-	if (c->sub.locked && pbft_transport_owns_ids(c->transport))
+	if (c->sub.locked && pbft_transport_is_ours(c->transport))
 		pbft_client_last_hello(c);
 }
 

@@ -189,7 +189,6 @@ int pbft_transport_create(struct pbft_transport **transport,
 	t->check_at = U64_MAX;
 	t->batch = 1;
 	t->locks = -1;
-	t->opener = getpid();
 	t->fd = -1;
 	ret = pbft_fork_guard_init(&t->guard) ?: require_algorithms(cluster) ?: open_tables(t);
 	if (!ret)
@@ -200,6 +199,7 @@ int pbft_transport_create(struct pbft_transport **transport,
 		free_transport(t);
 		return ret;
 	}
+	pbft_transport_lock_socket(t);
 	*transport = t;
 	return 0;
 }
@@ -344,7 +344,7 @@ void pbft_transport_detach(struct pbft_client *c)
 	 */
 	if (!--t->count && t->closing)
 		free_transport(t);
-	else if (pbft_transport_owns_ids(t))
+	else
 		pbft_subclient_release(c);
 }
 
@@ -493,7 +493,8 @@ static void receive(struct pbft_transport *t, u64 now)
 	bool more = true;
 	u32 round;
 
-	for (round = 0; round < RX_ROUNDS && more; round++)
+	/* A callback may call fork(), and return in the child too. */
+	for (round = 0; round < RX_ROUNDS && more && pbft_transport_is_ours(t); round++)
 		pbft_udp_rx(&t->rx, arrived, &a, &more);
 	t->rx_drained = !more;
 }
@@ -531,6 +532,9 @@ static void run_iteration(struct pbft_transport *t, u64 now)
 			client_activate(c);
 	}
 	t->rx_drained = false;
+	if (t->generation)
+		list_for_each_entry(c, &t->active, active)
+			pbft_client_fail_orphans(c);
 	pump(t, now);
 	receive(t, now);
 	list_for_each_entry(c, &t->active, active)
@@ -555,19 +559,24 @@ void pbft_transport_wait(const struct pbft_transport *t, u64 until, u64 now)
 
 int pbft_transport_fd(const struct pbft_transport *t)
 {
-	return t ? t->fd : -EINVAL;
+	if (!t)
+		return -EINVAL;
+	/* A child must not add its parent's socket to an epoll set. */
+	if (pbft_transport_is_forked(t))
+		pbft_transport_claim((struct pbft_transport *)t);
+	return t->fd;
 }
 
 u64 pbft_transport_deadline(const struct pbft_transport *t)
 {
 	if (!t)
 		return U64_MAX;
-	return list_empty(&t->active) ? t->check_at : 0;
+	return list_empty(&t->active) && !pbft_transport_is_forked(t) ? t->check_at : 0;
 }
 
 /*
- * Fail all operations without sending anything, because after fork() another process has taken over
- * the socket and the sessions.
+ * Fail all operations without sending anything, because the socket and the sessions belong to
+ * another process, and this one cannot get its own.
  */
 static int fail_after_fork(struct pbft_transport *t, const int *called)
 {

@@ -8,6 +8,7 @@
 
 #include <linux/list.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "core/base/wire.h"
 #include "lib/certificate/fetch.h"
@@ -47,7 +48,10 @@ struct follow {
 /* Detects that two processes use one transport after fork(). See fork.c. */
 struct fork_guard {
 	unsigned long uses, *shared_uses;
-	bool lost;		/* another process has used the transport since fork() */
+	/* The kernel clears this flag in a child. NULL if it cannot, and @pid must be compared. */
+	bool *unforked;
+	pid_t pid;		/* the last process that has used this copy of the transport */
+	bool lost;		/* the socket and the sessions belong to another process */
 };
 
 /* A socket, and the clients that share it. */
@@ -58,7 +62,7 @@ struct pbft_transport {
 	bool ipv6;		/* the socket is AF_INET6 */
 	struct fork_guard guard;
 	int locks;		/* lock file for reserving sub-client ids, or -1 */
-	pid_t opener;		/* the process that opened the transport */
+	u32 generation;		/* how often a child of fork() has replaced the socket and the sessions */
 	/*
 	 * The identifier of this machine. Replicas use it to lease each client id to one
 	 * machine at a time. 0: not chosen yet.
@@ -132,17 +136,25 @@ void pbft_transport_track_epoch(struct pbft_transport *t, u64 now);
 /* fork.c */
 int pbft_fork_guard_init(struct fork_guard *g);
 void pbft_fork_guard_free(struct fork_guard *g);
+/* Mark this process as the owner of the socket. Return false if another process is. */
+bool pbft_transport_lock_socket(const struct pbft_transport *t);
 /*
- * Call this before numbering a request, sending or receiving. After fork(), whichever of parent and
- * child uses the transport first keeps the socket and the sessions. In the other process, this call
- * creates a new socket and new sessions. Return false if that fails.
+ * Call this before numbering a request, sending or receiving. In a child of fork(), it creates a new
+ * socket and new sessions, unless the child succeeds its parent. Return false if that fails.
  */
 bool pbft_transport_claim(struct pbft_transport *t);
-/*
- * May this process give up the clients' ids? Parent and child share them after fork(), so only the
- * process that opened the transport may, and only if no other has used it since.
- */
-bool pbft_transport_owns_ids(const struct pbft_transport *t);
+
+/* Is this a child of fork() that has not called pbft_transport_claim() yet? */
+static inline bool pbft_transport_is_forked(const struct pbft_transport *t)
+{
+	return t->guard.unforked ? !*t->guard.unforked : t->guard.pid != getpid();
+}
+
+/* May this process use the socket, and give up the clients' ids? */
+static inline bool pbft_transport_is_ours(const struct pbft_transport *t)
+{
+	return !t->guard.lost && !pbft_transport_is_forked(t);
+}
 
 /* transport.c */
 /* Like pbft_transport_open(), but @flags may also contain PBFT_TRANSPORT_SINGLE. */

@@ -391,9 +391,15 @@ void pbft_mvcc_lock_set_wait(struct pbft_mvcc_lock *lock, uint64_t wait);
  */
 int64_t pbft_mvcc_lock_lease(const struct pbft_mvcc_lock *lock);
 /*
+ * Return the time of CLOCK_MONOTONIC, in ns, before which the lock's lease cannot expire. Each
+ * renewal advances it. It is 0 before the lock is acquired, and after its lease has ended.
+ */
+uint64_t pbft_mvcc_lock_valid_until(const struct pbft_mvcc_lock *lock);
+/*
  * Free @lock, and submit a request that revokes its lease; @timeout and @done are as for
  * pbft_mvcc_submit(). If that request fails, the lock is released when its TTL expires. Return 0,
- * or PBFT_MVCC_LEASE_NOT_FOUND without calling @done if there is no lease yet.
+ * or PBFT_MVCC_LEASE_NOT_FOUND without calling @done if there is no lease yet. A child of fork()
+ * only frees its copy of its parent's lock, and gets -ESTALE without a call of @done.
  */
 int pbft_mvcc_lock_close(struct pbft_mvcc_lock *lock, uint64_t timeout, pbft_mvcc_done_fn done,
 			 void *arg);

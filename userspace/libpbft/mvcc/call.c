@@ -49,7 +49,6 @@ static void release_slot(struct mvcc_call *c)
 
 static void end_request(struct mvcc_call *c)
 {
-	c->task.m->client->calls--;
 	release_slot(c);
 	mvcc_task_end(&c->task);
 	mvcc_arena_free(&c->request_arena);
@@ -311,12 +310,6 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 		c->arena.limit = min_t(size_t, m->memory_limit, PAGED_LIMIT);
 		c->candidates.limit = c->arena.limit;
 	}
-	/*
-	 * After fork(), both processes have a copy of a call that is still queued, and only one may
-	 * send it. So the other does not get a new session until its copies have failed (fork.c).
-	 */
-	pbft_transport_claim(m->client->transport);
-	m->client->calls++;
 	INIT_LIST_HEAD(&c->waiting);
 	mvcc_task_start(&c->task, m, call_timer);
 	err = prepare(c) ?: c->encoded.w.len > DIRECT_MAX ? 0 : send_directly(c);

@@ -266,19 +266,26 @@ s64 pbft_mvcc_lock_lease(const struct pbft_mvcc_lock *l)
 	return l ? l->lease : 0;
 }
 
+u64 pbft_mvcc_lock_valid_until(const struct pbft_mvcc_lock *l)
+{
+	return l && l->held ? l->until : 0;
+}
+
 int pbft_mvcc_lock_close(struct pbft_mvcc_lock *l, u64 timeout, pbft_mvcc_done_fn done, void *arg)
 {
 	struct pbft_mvcc_request rq = { .type = PBFT_MVCC_REVOKE };
 	struct pbft_mvcc *m;
+	int err;
 
 	if (!l)
 		return PBFT_MVCC_LEASE_NOT_FOUND;
 	m = l->task.m;
 	rq.lease = l->lease;
+	err = mvcc_task_is_inherited(&l->task) ? -ESTALE : l->lease ? 0 : PBFT_MVCC_LEASE_NOT_FOUND;
 	stop(l);
 	mvcc_task_end(&l->task);
 	free(l);
-	return rq.lease ? pbft_mvcc_submit(m, &rq, timeout, done, arg) : PBFT_MVCC_LEASE_NOT_FOUND;
+	return err ?: pbft_mvcc_submit(m, &rq, timeout, done, arg);
 }
 
 int pbft_mvcc_lock_holder(struct pbft_mvcc *m, struct pbft_slice name, u64 timeout,

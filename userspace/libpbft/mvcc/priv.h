@@ -39,6 +39,7 @@ struct mvcc_task {
 	struct pbft_mvcc *m;
 	struct list_head node;	/* in m->tasks */
 	struct list_head ops;
+	u32 generation;		/* that of @m when the task was started */
 	u64 at;			/* when to call @timer; U64_MAX: never */
 	/*
 	 * Called at the time @at. It is also called when the client is closed, with m->closing set,
@@ -58,6 +59,9 @@ struct pbft_mvcc {
 	size_t memory_limit;
 	struct list_head queue[MVCC_MODES];
 	struct list_head sent;
+	u32 generation;		/* that of the transport when we last looked */
+	/* Operations of the tasks from before fork(). They fail instead of being sent. */
+	struct list_head inherited;
 	u32 in_flight[MVCC_MODES];
 	/* Of the operations in flight; for MVCC_BULK, of the results that they expect. */
 	u32 bytes[MVCC_MODES];
@@ -87,6 +91,8 @@ struct pbft_mvcc {
 
 void mvcc_task_start(struct mvcc_task *t, struct pbft_mvcc *m,
 		     void (*timer)(struct mvcc_task *t, u64 now));
+/* Was the task started before fork(), so that it belongs to another process? */
+bool mvcc_task_is_inherited(const struct mvcc_task *t);
 void mvcc_task_set_timer(struct mvcc_task *t, u64 at);
 /* Drop the task's queued operations, and ignore the replies to those that were already sent. */
 void mvcc_task_cancel(struct mvcc_task *t);
@@ -326,5 +332,7 @@ void mvcc_count_remember(struct mvcc_call *c);
 
 /* watch.c: the history has become another one. Forget its revisions, and end all watches as compacted. */
 void mvcc_forget_history(struct pbft_mvcc *m);
+/* Make the watches fail soon, because they are all from before fork(). */
+void mvcc_disown_watches(struct pbft_mvcc *m);
 
 #endif /* PBFT_LIBPBFT_MVCC_PRIV_H */

@@ -52,10 +52,51 @@ struct flight {
 	struct list_head ops;
 };
 
+/* In a child of fork() that has got its own session, all present tasks are the parent's. */
+static void notice_fork(struct pbft_mvcc *m)
+{
+	struct pbft_transport *transport = m->client->transport;
+	struct op *op, *next;
+
+	if (pbft_transport_is_forked(transport))
+		pbft_transport_claim(transport);
+	if (m->generation == transport->generation)
+		return;
+	m->generation = transport->generation;
+	for (u32 way = 0; way < MVCC_MODES; way++)
+		list_for_each_entry_safe(op, next, &m->queue[way], node)
+			list_move_tail(&op->node, &m->inherited);
+	mvcc_disown_watches(m);
+}
+
+bool mvcc_task_is_inherited(const struct mvcc_task *t)
+{
+	notice_fork(t->m);
+	return t->generation != t->m->generation;
+}
+
+static struct list_head *queue_of(const struct mvcc_task *t, enum mvcc_mode way)
+{
+	return t->generation == t->m->generation ? &t->m->queue[way] : &t->m->inherited;
+}
+
+static void fail_inherited(struct pbft_mvcc *m)
+{
+	while (!list_empty(&m->inherited)) {
+		struct op *op = list_first_entry(&m->inherited, struct op, node);
+
+		list_del(&op->node);
+		list_del(&op->of_task);
+		op->fn(op->task, op->arg, -ESTALE, &(struct mvcc_reader){ 0 });
+		free(op);
+	}
+}
+
 void mvcc_task_start(struct mvcc_task *t, struct pbft_mvcc *m,
 		     void (*timer)(struct mvcc_task *t, u64 now))
 {
-	*t = (struct mvcc_task){ .m = m, .at = U64_MAX, .timer = timer };
+	notice_fork(m);
+	*t = (struct mvcc_task){ .m = m, .generation = m->generation, .at = U64_MAX, .timer = timer };
 	INIT_LIST_HEAD(&t->ops);
 	list_add_tail(&t->node, &m->tasks);
 }
@@ -140,6 +181,7 @@ static void land(struct flight *f)
 {
 	if (!f->m)
 		return;
+	notice_fork(f->m);
 	f->m->in_flight[f->way]--;
 	f->m->bytes[f->way] -= f->bytes;
 	f->m->blocked = false;
@@ -173,7 +215,7 @@ static void send_again(struct flight *f, enum mvcc_mode way)
 	}
 	op->sent = false;
 	op->cacheable = false;
-	list_move_tail(&op->node, &op->task->m->queue[way]);
+	list_move_tail(&op->node, queue_of(op->task, way));
 }
 
 static bool needs_bulk(u8 opcode)
@@ -253,7 +295,7 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct p
 			mvcc_reads_one_key((struct mvcc_reader){ fields->out, fields->len, false });
 	memcpy(op->fields, fields->out, fields->len);
 	list_add_tail(&op->of_task, &t->ops);
-	list_add_tail(&op->node, &t->m->queue[way]);
+	list_add_tail(&op->node, queue_of(t, way));
 	return 0;
 }
 
@@ -453,7 +495,8 @@ static void send_next(struct pbft_mvcc *m, enum mvcc_mode way)
 
 static u64 own_deadline(const struct pbft_mvcc *m)
 {
-	if (m->reverted != m->client->stats.reverted)
+	if (m->reverted != m->client->stats.reverted ||
+	    m->generation != m->client->transport->generation || !list_empty(&m->inherited))
 		return 0;
 	for (u32 way = 0; way < MVCC_MODES; way++)
 		if (can_send(m, way))
@@ -472,11 +515,15 @@ u64 pbft_mvcc_deadline(const struct pbft_mvcc *m)
 
 static void run(struct pbft_mvcc *m)
 {
+	notice_fork(m);
 	if (m->reverted != m->client->stats.reverted) {
 		m->reverted = m->client->stats.reverted;
 		mvcc_forget_history(m);
 	}
 	run_timers(m, now_ns());
+	fail_inherited(m);
+	/* A callback may have called fork(). */
+	notice_fork(m);
 	m->blocked = false;
 	for (u32 way = 0; way < MVCC_MODES; way++)
 		while (can_send(m, way))
@@ -528,6 +575,7 @@ int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client)
 	for (u32 way = 0; way < MVCC_MODES; way++)
 		INIT_LIST_HEAD(&m->queue[way]);
 	INIT_LIST_HEAD(&m->sent);
+	INIT_LIST_HEAD(&m->inherited);
 	INIT_LIST_HEAD(&m->tasks);
 	INIT_LIST_HEAD(&m->dormant);
 	INIT_LIST_HEAD(&m->wait_to_upload);

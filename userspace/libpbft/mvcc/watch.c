@@ -87,6 +87,21 @@ void mvcc_watches_check(struct mvcc_watches *ws)
 			check_soon(w);
 }
 
+static void stop_pollers(struct mvcc_watches *ws)
+{
+	for (struct mvcc_poller *f = ws->poller; f < ws->poller + MVCC_POLLERS; f++)
+		if (f->state != MVCC_POLLER_FREE)
+			mvcc_poller_stop(f);
+}
+
+void mvcc_disown_watches(struct pbft_mvcc *m)
+{
+	if (!m->watches)
+		return;
+	stop_pollers(m->watches);
+	mvcc_watches_check(m->watches);
+}
+
 void mvcc_forget_history(struct pbft_mvcc *m)
 {
 	struct mvcc_watches *ws = m->watches;
@@ -99,9 +114,7 @@ void mvcc_forget_history(struct pbft_mvcc *m)
 		return;
 	ws->witness = 0;
 	ws->fingerprint = 0;
-	for (struct mvcc_poller *f = ws->poller; f < ws->poller + MVCC_POLLERS; f++)
-		if (f->state != MVCC_POLLER_FREE)
-			mvcc_poller_stop(f);
+	stop_pollers(ws);
 	list_for_each_entry(w, &ws->all, node) {
 		w->known = 0;
 		if (w->ended || !w->cursor.next)
