@@ -68,7 +68,7 @@ tracing='linux-perf bpftrace'
 # metrics, and valgrind to count instructions.
 units="$torture g++ zsh redis-tools python3-redis libhiredis-dev tshark curl openssl procps xz-utils
 	python3-prometheus-client python3-yaml etcd-client python3-etcd3 python3-etcd3gw python3-h2
-	nftables valgrind"
+	nftables valgrind python3-eventlet python3-gevent"
 
 usage()
 {

@@ -54,9 +54,7 @@ def siblings():
 
 
 def library_siblings():
-    """The first process to use an inherited client keeps its session. libpbft opens a new session
-    for each other process.
-    """
+    """libpbft opens a new session for each child that uses an inherited client."""
     client = new_client()
 
     def get(key):
@@ -80,21 +78,20 @@ def child_closes():
 
 
 def outstanding():
-    """An operation that was submitted before the fork completes in one process only."""
+    """An operation that was submitted before the fork completes in the parent only."""
     session, answers = new_client()._session, []
     session.submit(Request(Way.CALL, b"\2" + pack("<I", 1) + b"a"), 120, answers.append)
 
     def finish():
         while not answers:
             session.poll()
-        return answers[0][-1:]
-    assert in_child(finish) == "b'1'"
-    session.poll()
-    assert isinstance(answers[0], pbft.Replaced)
+        return answers[0]
+    assert in_child(lambda: isinstance(finish(), pbft.Replaced)) == "True"
+    assert finish()[-1:] == b"1"
 
 
 def queued_mvcc():
-    """A request that <pbft/mvcc.h> had queued before the fork is sent by one process only."""
+    """A request that <pbft/mvcc.h> had queued before the fork is sent by the parent only."""
     client = new_client()
     coordinator = client._session.mvcc()
     steps = coordinator.run(pbft.Put("queued", "1"), 120)
@@ -103,7 +100,8 @@ def queued_mvcc():
     def finish():
         while not signal.is_set:
             coordinator.poll()
-    assert in_child(finish) == "None"
+    assert in_child(lambda: (finish(), next(steps))) == "Replaced"
+    assert not pbft.Client(timeout=120).range("queued").records
     finish()
     assert pbft.Client(timeout=120).range("queued").records[0].version == 1
 
@@ -112,7 +110,7 @@ def busy_thread():
     client, inside, leave = new_client(), threading.Event(), threading.Event()
 
     def hold():
-        with client._lock:
+        with client._driver._lock:
             inside.set()
             leave.wait()
     threading.Thread(target=hold, daemon=True).start()

@@ -7,10 +7,12 @@ blocking, and AsyncClient by awaiting.
 """
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import errno
 import itertools
 import math
+import os
 import time
 from collections import deque
 from collections.abc import Generator
@@ -22,7 +24,7 @@ from . import mvcc
 from ._bytes import Data
 from ._library import NEVER, library, nanoseconds
 from .errors import (Canceled, Compacted, ConfigurationError, Denied, Error, LeaseNotFound,
-                     LockLost, Refused, Timeout, UnexpectedAnswer)
+                     LockLost, Refused, Replaced, Timeout, UnexpectedAnswer)
 
 T = TypeVar("T")
 
@@ -58,6 +60,7 @@ _CLASSES: dict[int, Callable[[str], Exception]] = {
     9: Compacted, 12: LeaseNotFound, 16: UnexpectedAnswer, 17: Denied,
 }
 _QUEUE_EVENTS, _QUEUE_BYTES = 1024, 4 << 20     # a watch pauses when this much is unread
+INHERITED = "this was begun before fork(), and belongs to the parent process"
 
 
 class Signal:
@@ -102,6 +105,11 @@ class Subscription:
         owner.check(owner.call(function, byref(self.handle), owner.live(), *arguments, self.number))
         owner.subscriptions[self.number] = self
 
+    @property
+    def lasts(self) -> bool:
+        """Is this open in the present process, and without an error?"""
+        return not self.error and self.owner.pid == os.getpid()
+
     def until(self, condition: Callable[[], object], end: int) -> Steps[bool]:
         """Wait for the condition, or raise the error. Return False when the deadline has passed."""
         while not condition():
@@ -123,6 +131,11 @@ class Subscription:
 
     def close(self) -> None:
         self.owner.call(self.close_function, self.detach())
+
+    def disown(self) -> None:
+        """Mark the copy in a child of fork() as closed."""
+        self.error = Replaced(INHERITED)
+        self.detach()
 
     def changed(self, err: int, argument: Any) -> None:
         self.error = self.owner.error(err) if err else None
@@ -157,13 +170,18 @@ class WatchState(Subscription):
         if not (yield from self.until(lambda: self.created_at, deadline(timeout))):
             raise Timeout("no answer from the cluster in time; the watch is not created")
 
-    def next(self, timeout: Optional[float]) -> Steps[Optional[mvcc.Event]]:
+    def disown(self) -> None:
+        self.events.clear()
+        super().disown()
+
+    def wait_for_event(self, end: int) -> Steps[bool]:
+        """Return whether there is an event. It stays queued, because a signal handler may raise an
+        exception before the program has it.
+        """
         if not self.events:
             self.size = 0
             self.owner.call("watch_pause", self.handle, False)
-        if (yield from self.until(lambda: self.events, deadline(timeout))):
-            return self.events.popleft()
-        return None
+        return (yield from self.until(lambda: self.events, end))
 
 
 class KeepaliveState(Subscription):
@@ -216,11 +234,11 @@ class LockState(Subscription):
         """Start to release the lock, without waiting for the cluster's answer."""
         self.owner.call("lock_close", self.detach(), 0, self.owner.done, None)
 
-    def release(self) -> Steps[None]:
+    def release(self, timeout: float) -> Steps[None]:
         """Release the lock. A timeout is not an error, because the lock then expires anyway."""
         handle = self.detach()
         try:
-            yield from self.owner.perform("lock_close", (handle,), self.ttl, lambda response: None)
+            yield from self.owner.perform("lock_close", (handle,), timeout, lambda response: None)
         except (LeaseNotFound, Timeout, Canceled):
             pass
 
@@ -236,6 +254,7 @@ class Coordinator:
             function = self._functions[name] = getattr(library(), f"pbft_mvcc_{name}")
             function.restype, function.argtypes = result, arguments
         self._explain = explain
+        self.pid = os.getpid()
         self._pending: dict[int, Callable[[int, Any], None]] = {}
         self.subscriptions: dict[int, Subscription] = {}
         self.numbers = itertools.count(1)
@@ -249,11 +268,15 @@ class Coordinator:
         return self._functions[name](*arguments)
 
     def live(self) -> c_void_p:
+        if self.pid != os.getpid():
+            raise Replaced(INHERITED)
         if not self._handle:
             raise Canceled("the client is closed")
         return self._handle
 
     def error(self, err: int) -> Exception:
+        if err == -errno.ESTALE and self.pid != os.getpid():
+            return Replaced(INHERITED)
         if err < 0 and isinstance(self._explain(err), (Timeout, Canceled)):
             return self._explain(err)
         message = self.call("explain", self._handle, err).decode()
@@ -275,36 +298,40 @@ class Coordinator:
         return any(not isinstance(s, WatchState) and not s.error
                    for s in self.subscriptions.values())
 
-    def close(self, release: bool) -> None:
-        """Close all subscriptions, and then the libpbft handle.
-
-        Unless release is set, send nothing to the cluster: in a child of fork(), the locks still
-        belong to the parent.
-        """
+    def close(self) -> None:
+        """Close all subscriptions, and then the libpbft handle."""
         for subscription in list(self.subscriptions.values()):
             subscription.close()
-        if release:
-            self.poll()
+        self.poll()
         handle, self._handle = self._handle, c_void_p()
         self.call("close", handle)
 
-    def abandon(self) -> None:
-        """Drop all handles without calling libpbft, whose state fork() copied in mid-call."""
+    def disown(self, intact: bool) -> None:
+        """Fail everything in a child of fork(), without releasing the parent's locks."""
+        handle, self._handle = self._handle, c_void_p()
+        pending, self._pending = self._pending, {}
+        # Waking a coroutine raises RuntimeError if the parent's event loop cannot be used.
         for subscription in list(self.subscriptions.values()):
-            subscription.detach()
-        self._handle = c_void_p()
+            with contextlib.suppress(RuntimeError):
+                subscription.disown()
+        for finish in pending.values():
+            with contextlib.suppress(RuntimeError):
+                finish(-errno.ESTALE, None)
+        if intact:
+            self.call("close", handle)
 
     # ---- callbacks from libpbft, which must not raise exceptions
 
-    def _done(self, number: Optional[int], err: int, response: Any) -> None:
-        if number:
+    def _done(self, number: int, err: int, response: Any) -> None:
+        if number in self._pending:
             self._pending.pop(number)(err, response)
         self.call("response_free", response)
 
     def _changed(self, number: int, err: int, argument: Any) -> None:
-        subscription = self.subscriptions[number]
-        subscription.changed(err, argument)
-        subscription.signal.set()
+        subscription = self.subscriptions.get(number)
+        if subscription:
+            subscription.changed(err, argument)
+            subscription.signal.set()
 
     # ---- requests
 

@@ -8,6 +8,17 @@ from ._bytes import Data
 from ._coordinator import Coordinator, KeepaliveState, LockState, Steps
 from .errors import Canceled, LeaseNotFound, LockLost, Timeout
 
+_EXIT_WAIT = 1.0                        # seconds
+
+
+def _patience(kind: Optional[type[BaseException]], limit: float) -> float:
+    """Return how long the end of a with block waits for the cluster.
+
+    A program that is exiting does not wait out an outage, because its lease expires anyway.
+    """
+    exiting = kind and issubclass(kind, (KeyboardInterrupt, SystemExit))
+    return min(limit, _EXIT_WAIT) if exiting else limit
+
 
 class LeaseBase:
     """A lease that is renewed while its with block runs, and revoked at its end."""
@@ -25,19 +36,20 @@ class LeaseBase:
     @property
     def ended(self) -> bool:
         """Is the lease known to have expired, or to have been revoked?"""
-        return bool(self._state and self._state.error)
+        return bool(self._state and not self._state.lasts)
 
     def _begin(self, owner: Coordinator, timeout: Optional[float]) -> Steps[None]:
         self.id = yield from owner.grant(self._ttl, timeout)
         self._state = KeepaliveState(owner, self.id)
 
-    def _end(self, timeout: Optional[float]) -> Steps[None]:
+    def _end(self, kind: Optional[type[BaseException]], timeout: Optional[float]) -> Steps[None]:
         """Revoke the lease. A timeout is not an error, because the lease then expires anyway."""
         if not self._state or not self._state.handle:
             return
         self._state.close()
+        limit = min(timeout or self._ttl, self._ttl)
         try:
-            yield from self._state.owner.revoke(self.id, min(timeout or self._ttl, self._ttl))
+            yield from self._state.owner.revoke(self.id, _patience(kind, limit))
         except (LeaseNotFound, Timeout, Canceled):
             pass
 
@@ -61,7 +73,7 @@ class LockBase:
     @property
     def held(self) -> bool:
         """Has the lock been acquired, and is it not known to be lost?"""
-        return bool(self._state and self._state.token and not self._state.error)
+        return bool(self._state and self._state.token and self._state.lasts)
 
     def _begin(self, owner: Coordinator, timeout: Optional[float]) -> Steps[None]:
         if self._state and self._state.handle:
@@ -70,10 +82,10 @@ class LockBase:
         yield from self._state.acquire(timeout, self._wait)
         self.token, self.lease = self._state.token, self._state.lease
 
-    def _end(self, failing: bool) -> Steps[None]:
+    def _end(self, kind: Optional[type[BaseException]]) -> Steps[None]:
         if not self._state:
             return
         error = self._state.error
-        yield from self._state.release()
-        if isinstance(error, LockLost) and not failing:
+        yield from self._state.release(_patience(kind, self._state.ttl))
+        if isinstance(error, LockLost) and not kind:
             raise error

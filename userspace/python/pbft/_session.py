@@ -2,15 +2,18 @@
 """One session of a client: what Client and AsyncClient have in common."""
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import enum
 import errno
 import os
+import re
+import weakref
 from dataclasses import dataclass
-from typing import Callable, Optional, Union
+from typing import Callable, Optional, Protocol, Union
 
 from ._bytes import LONG_OPERATION, OPERATION_MAX, printable
-from ._coordinator import Coordinator
+from ._coordinator import INHERITED, Coordinator
 from ._library import DONE, StandingStruct, library, nanoseconds
 from .errors import Canceled, ConfigurationError, Denied, Error, Refused, Replaced, Timeout
 from .standing import Standing
@@ -20,6 +23,8 @@ Answer = Union[bytes, Error]            # an operation's result, or the exceptio
 
 _WHY = 512                              # size of the buffer for libpbft's error messages
 _LOGGED = 5                             # PBFT_LOGGED: the order is final, and there is no result
+# HOST:PORT or a URL, as other stores' clients take them.
+_ADDRESS = re.compile(r"\w+://.*|[^/]+:\d+|localhost|[\d.]+")
 _CLASSES = {errno.ETIMEDOUT: Timeout, errno.ESTALE: Replaced, errno.ECANCELED: Canceled}
 
 
@@ -58,6 +63,17 @@ def check_timeout(timeout: Optional[float]) -> Optional[float]:
     return timeout
 
 
+def refuse_address(cluster: object) -> None:
+    """Explain the mistake of passing the address of a server, or a list of them."""
+    first = cluster[0] if isinstance(cluster, (list, tuple)) and cluster else cluster
+    if isinstance(first, str) and _ADDRESS.fullmatch(first) and not os.path.lexists(first):
+        raise ConfigurationError(
+            f"{first!r} is an address, but a client needs the cluster file, which lists all "
+            'replicas, and its private key: use pbft.Client("cluster.conf", "client.key"), or set '
+            'PBFT_CLUSTER and PBFT_KEY. "pbftctl invite --client" gives a client these files. '
+            "The address of pbft-etcd is for etcd's client libraries")
+
+
 def find(what: str, given: Optional[Path], variable: str, path: str) -> str:
     """Return the path of a file: given, else the environment variable, else the default path."""
     if given is not None:
@@ -87,6 +103,7 @@ class Session:
         self._private = ctypes.create_string_buffer(32)
         self._lib = library()
         self._done = DONE(self._finished)       # keep a reference; libpbft has only its address
+        refuse_address(cluster)
         cluster = find("cluster file", cluster, "PBFT_CLUSTER", "/etc/pbft/cluster.conf")
         key = find("private key", key, "PBFT_KEY", "/etc/pbft/client.key")
         why = ctypes.create_string_buffer(_WHY)
@@ -118,7 +135,10 @@ class Session:
 
     def close(self) -> None:
         """Close the session. Outstanding requests complete with Canceled before this returns."""
-        self._close_mvcc()
+        self.leave_parent()
+        mvcc, self._mvcc = self._mvcc, None
+        if mvcc:
+            mvcc.close()
         client, self._client = self._client, ctypes.c_void_p()
         if client:
             self._lib.pbft_client_close(client)
@@ -127,16 +147,9 @@ class Session:
             self._lib.pbft_cluster_close(cluster)
         ctypes.memset(self._private, 0, 32)
 
-    def _close_mvcc(self) -> None:
-        mvcc, self._mvcc = self._mvcc, None
-        if mvcc:
-            mvcc.close(release=self._pid == os.getpid())
-
     def mvcc(self) -> Coordinator:
         """Return the client of the service mvcc, which is opened on first use."""
         self.own()
-        if self.closed:
-            raise Canceled("the client is closed")
         self._mvcc = self._mvcc or Coordinator(self._client, self._error)
         return self._mvcc
 
@@ -145,26 +158,36 @@ class Session:
         """Is there a lease that is renewed only while this session is polled?"""
         return bool(self._mvcc and self._mvcc.renews)
 
-    def abandon(self) -> None:
-        """Leak the libpbft client, which fork() copied in mid-call, so even closing is unsafe."""
-        self._client = ctypes.c_void_p()
-        if self._mvcc:
-            self._mvcc.abandon()
-        self._mvcc = None
+    def leave_parent(self, intact: bool = True) -> None:
+        """In a child of fork(), drop all that belongs to the parent, and send nothing.
 
-    def own(self) -> bool:
-        """In a child of fork(), replace the inherited client with a new one. Return True if so."""
-        if self._pid == os.getpid() or self.closed:
-            return False
-        self._close_mvcc()
-        inherited, self._client = self._client, ctypes.c_void_p()
-        self._lib.pbft_client_close(inherited)
-        err = self._lib.pbft_client_open(ctypes.byref(self._client), self._cluster, self.id,
-                                         self._private)
-        if err:
-            raise Error(self._lib.pbft_client_strerror(err).decode())
+        Unless the libpbft client is `intact`, fork() may have copied it in mid-call. Even closing
+        it is then unsafe, so it is leaked.
+        """
+        if self._pid == os.getpid():
+            return
         self._pid = os.getpid()
-        return True
+        client, self._client = self._client, ctypes.c_void_p()
+        mvcc, self._mvcc = self._mvcc, None
+        pending, self._pending = self._pending, {}
+        if mvcc:
+            mvcc.disown(intact)
+        if intact:
+            self._lib.pbft_client_close(client)
+        for done in pending.values():
+            with contextlib.suppress(RuntimeError):     # from the parent's event loop
+                done(Replaced(INHERITED))
+
+    def own(self) -> None:
+        """Make sure that this process has a libpbft client. A child of fork() opens a new one."""
+        self.leave_parent()
+        if self.closed:
+            raise Canceled("the client is closed")
+        if not self._client:
+            err = self._lib.pbft_client_open(ctypes.byref(self._client), self._cluster, self.id,
+                                             self._private)
+            if err:
+                raise Error(self._lib.pbft_client_strerror(err).decode())
 
     def __del__(self) -> None:
         if self._cluster:
@@ -179,8 +202,6 @@ class Session:
                done: Callable[[Answer], None]) -> bool:
         """Submit a request; done is called once for it. Return False if the window is full."""
         self.own()
-        if self.closed:
-            raise Canceled("the client is closed")
         if len(request.operation) > OPERATION_MAX:
             raise ValueError(f"{LONG_OPERATION}, not {len(request.operation)}")
         wait = 0 if timeout is None else nanoseconds(timeout)
@@ -213,8 +234,6 @@ class Session:
     def standings(self) -> list[Standing]:
         """Return what libpbft has counted for each replica."""
         self.own()
-        if self.closed:
-            raise Canceled("the client is closed")
         found: list[Standing] = []
         s = StandingStruct()
         while not self._lib.pbft_client_standing(self._client, len(found), s, ctypes.sizeof(s)):
@@ -232,19 +251,19 @@ class Session:
             return self._mvcc.deadline()
         return int(self._lib.pbft_client_deadline(self._client))
 
-    def poll(self) -> bool:
-        """Send, receive and run callbacks without blocking.
-
-        Return False if another process has taken over the socket since fork().
-        """
+    def poll(self) -> None:
+        """Send, receive and run callbacks without blocking."""
         if self._mvcc:
-            return self._mvcc.poll() >= 0
-        return int(self._lib.pbft_client_poll(self._client, 0)) >= 0
+            self._mvcc.poll()
+        else:
+            self._lib.pbft_client_poll(self._client, 0)
 
     def _finished(self, number: int, err: int, status: int, result: Optional[int],
                   size: int) -> None:
         """The completion callback for libpbft. It must not raise an exception."""
-        done = self._pending.pop(number)
+        done = self._pending.pop(number, None)
+        if not done:
+            return
         if err:
             done(self._error(err))
             return
@@ -260,3 +279,19 @@ class Session:
     def _error(self, err: int) -> Error:
         why = self._lib.pbft_client_explain(self._client, err).decode(errors="replace")
         return _CLASSES.get(-err, Error)(why)
+
+
+class ForkAware(Protocol):
+    def _after_fork(self) -> None:
+        """Called in a child of fork(), which has none of the parent's other threads."""
+
+
+clients: weakref.WeakSet[ForkAware] = weakref.WeakSet()
+
+
+def _after_fork_in_child() -> None:
+    for client in clients:
+        client._after_fork()  # pylint: disable=protected-access
+
+
+os.register_at_fork(after_in_child=_after_fork_in_child)

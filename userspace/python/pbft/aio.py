@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import os
 import time
 from collections import deque
@@ -10,13 +11,13 @@ from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass
 from operator import index
 from types import TracebackType
-from typing import Callable, Optional, SupportsIndex, TypeVar
+from typing import Any, Callable, Optional, SupportsIndex, TypeVar
 
-from . import _fallback, _kv
+from . import _fallback, _kv, _signals
 from ._bytes import Data, to_bytes
 from ._coordinator import Coordinator, Signal, Steps, Subscription, WatchState
 from ._library import NEVER
-from ._session import Answer, Path, Request, Session, Way, check_timeout, result_of
+from ._session import Answer, Path, Request, Session, Way, check_timeout, clients, result_of
 from ._structs import bounds
 from .aio_handles import AsyncLease, AsyncLock, AsyncWatch
 from .errors import Canceled, Error, Timeout
@@ -53,6 +54,7 @@ class AsyncClient:
         self._jobs: deque[_Job] = deque()
         # Watches that were garbage-collected, and must still be closed.
         self._discarded: deque[Subscription] = deque()
+        clients.add(self)
 
     async def __aenter__(self) -> AsyncClient:
         return self
@@ -63,13 +65,7 @@ class AsyncClient:
 
     async def close(self) -> None:
         """Close the session; outstanding operations raise Canceled. Closing twice is harmless."""
-        if self._timer:
-            self._timer.cancel()
-        if self._loop and not self._session.closed and not self._loop_is_inherited():
-            self._loop.remove_reader(self._session.fileno())
-        self._session.close()
-        while self._jobs:
-            self._settle(self._jobs.popleft(), Canceled("the client is closed; not sent"))
+        self._shielded(self._close)
 
     @property
     def id(self) -> int:
@@ -183,9 +179,10 @@ class AsyncClient:
               start: int = 0, previous: bool = False) -> AsyncWatch:
         """Iterate over the changes to a key range, from revision `start` or by default from now."""
         self._attach()
-        state = WatchState(self._session.mvcc(), *bounds(key, end, prefix), start, previous)
+        watch = self._shielded(lambda: AsyncWatch(self, WatchState(
+            self._session.mvcc(), *bounds(key, end, prefix), start, previous)))
         self._plan()
-        return AsyncWatch(self, state)
+        return watch
 
     def lease(self, ttl: float) -> AsyncLease:
         """Return a context manager that keeps a lease alive. After a crash it expires in ttl s."""
@@ -226,6 +223,31 @@ class AsyncClient:
 
     # ---- internals
 
+    def _shielded(self, work: Callable[..., T], *arguments: Any) -> T:
+        """Run a step that does not wait, without being interrupted by a signal handler."""
+        self._session.leave_parent()
+        return _signals.shield(lambda: None, work, *arguments)
+
+    def _discard(self, subscription: Optional[Subscription]) -> None:
+        """Close a subscription without waiting for the cluster."""
+        if subscription:
+            self._shielded(subscription.close)
+            self._plan()
+
+    def _close(self) -> None:
+        if self._loop and self._loop_is_ours() and not self._session.closed:
+            self._loop.remove_reader(self._session.fileno())
+            if self._timer:
+                self._timer.cancel()
+        self._session.close()
+        while self._jobs and self._loop_is_ours():
+            self._settle(self._jobs.popleft(), Canceled("the client is closed; not sent"))
+
+    def _after_fork(self) -> None:
+        """A running loop may be that of another thread, which may have been inside libpbft."""
+        if self._loop and self._loop.is_running():
+            self._session.leave_parent(intact=False)
+
     async def _either(self, plan: _fallback.Plan[T]) -> T:
         if plan.plain:
             try:
@@ -248,12 +270,13 @@ class AsyncClient:
         """Like _drive(), but also run the steps if the client is closed, as cleanup must."""
         try:
             while True:
-                await self._wait(*next(steps))
+                await self._wait(*self._shielded(steps.__next__))
         except StopIteration as stop:
             result: T = stop.value
             return result
         finally:
-            steps.close()
+            if inspect.getgeneratorstate(steps) != inspect.GEN_CLOSED:
+                self._shielded(steps.close)
             self._plan()
 
     async def _wait(self, signal: Signal, end: int) -> None:
@@ -276,8 +299,10 @@ class AsyncClient:
         loop = asyncio.get_running_loop()
         if self._session.closed:
             raise Canceled("the client is closed")
-        if self._loop_pid != os.getpid() and self._loop is not loop:
-            self._session.own()
+        if not self._loop_is_ours():
+            if self._loop is loop:
+                raise RuntimeError("a child of fork() needs an event loop of its own")
+            self._shielded(self._session.own)
             self._jobs.clear()
             self._timer = None
             self._loop, self._loop_pid = loop, os.getpid()
@@ -290,8 +315,9 @@ class AsyncClient:
         loop = self._attach()
         end = None if self.timeout is None else loop.time() + self.timeout
         job = _Job(request, end, loop.create_future())
-        self._jobs.append(job)
-        self._admit()
+        if self._jobs or not self._submit(job):
+            self._jobs.append(job)
+        self._plan()
         # No timer is needed without a timeout, or if the queue is empty: the job was then
         # submitted, and libpbft enforces its timeout.
         if end is None or not self._jobs:
@@ -303,12 +329,9 @@ class AsyncClient:
         finally:
             timer.cancel()
 
-    def _loop_is_inherited(self) -> bool:
-        """Is our loop the parent's, from before fork()? Both then share one epoll instance.
-
-        The child must not remove the socket from such a loop.
-        """
-        return self._loop_pid != os.getpid() and self._loop is not asyncio.get_running_loop()
+    def _loop_is_ours(self) -> bool:
+        """A child of fork() must leave its parent's loop alone: both share one epoll instance."""
+        return self._loop_pid == os.getpid()
 
     @staticmethod
     def _settle(job: _Job, answer: Answer) -> None:
@@ -335,17 +358,20 @@ class AsyncClient:
 
     def _plan(self) -> None:
         """Schedule the next poll for the session's deadline, or now if it has data to send."""
-        assert self._loop
-        if self._timer:
-            self._timer.cancel()
-        while self._discarded:
-            self._discarded.pop().close()
-        due = self._session.deadline()
+        if not self._loop or not self._loop_is_ours():
+            return
+        due, earlier = 0 if self._discarded else self._session.deadline(), self._timer
         self._timer = None if due == NEVER else self._loop.call_later(
             max(0, due - time.monotonic_ns()) / 1e9, self._turn)
+        if earlier:
+            earlier.cancel()
 
     def _turn(self) -> None:
-        assert self._loop
-        if not self._session.poll():
-            self._loop.remove_reader(self._session.fileno())
+        if self._loop_is_ours():
+            self._shielded(self._poll)
+
+    def _poll(self) -> None:
+        while self._discarded:
+            self._discarded.pop().close()
+        self._session.poll()
         self._admit()

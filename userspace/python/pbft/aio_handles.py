@@ -6,7 +6,7 @@ import weakref
 from typing import TYPE_CHECKING, Optional
 
 from ._bytes import Data
-from ._coordinator import WatchState
+from ._coordinator import WatchState, deadline
 from ._handles import LeaseBase, LockBase
 from .errors import Canceled
 from .mvcc import Event
@@ -32,11 +32,17 @@ class AsyncWatch:
     async def next(self, timeout: Optional[float] = None) -> Optional[Event]:
         """Return the next event, or None if there is none within timeout seconds."""
         await self.__aenter__()
-        return await self._client._drive_always(self._state.next(timeout))
+        end, events = deadline(timeout), self._state.events
+        while await self._client._drive_always(self._state.wait_for_event(end)):
+            if events:
+                event = events[0]
+                del events[0]
+                return event
+        return None
 
     def close(self) -> None:
         """Stop watching, which also ends an iteration."""
-        self._state.close()
+        self._client._shielded(self._state.close)
 
     def __aiter__(self) -> AsyncWatch:
         return self
@@ -65,11 +71,21 @@ class AsyncLease(LeaseBase):
         self._client = client
 
     async def __aenter__(self) -> AsyncLease:
-        await self._client._drive(lambda owner: self._begin(owner, self._client.timeout))
-        return self
+        earlier = self._state
+        try:
+            await self._client._drive(lambda owner: self._begin(owner, self._client.timeout))
+            return self
+        except BaseException:
+            if self._state is not earlier:
+                self._client._discard(self._state)
+            raise
 
-    async def __aexit__(self, *exception: object) -> None:
-        await self._client._drive_always(self._end(self._client.timeout))
+    async def __aexit__(self, kind: Optional[type[BaseException]], *exception: object) -> None:
+        try:
+            await self._client._drive_always(self._end(kind, self._client.timeout))
+        except BaseException:
+            self._client._discard(self._state)
+            raise
 
 
 class AsyncLock(LockBase):
@@ -81,8 +97,18 @@ class AsyncLock(LockBase):
         self._client = client
 
     async def __aenter__(self) -> AsyncLock:
-        await self._client._drive(lambda owner: self._begin(owner, self._client.timeout))
-        return self
+        earlier = self._state
+        try:
+            await self._client._drive(lambda owner: self._begin(owner, self._client.timeout))
+            return self
+        except BaseException:
+            if self._state is not earlier:
+                self._client._discard(self._state)
+            raise
 
     async def __aexit__(self, kind: Optional[type[BaseException]], *exception: object) -> None:
-        await self._client._drive_always(self._end(kind is not None))
+        try:
+            await self._client._drive_always(self._end(kind))
+        except BaseException:
+            self._client._discard(self._state)
+            raise

@@ -2,13 +2,7 @@
 """The client for programs without an event loop."""
 from __future__ import annotations
 
-import contextlib
-import os
-import select
-import threading
 import time
-import weakref
-from collections import deque
 from collections.abc import Iterator, Sequence
 from operator import index
 from types import TracebackType
@@ -16,19 +10,16 @@ from typing import Callable, Optional, SupportsIndex, TypeVar
 
 from . import _fallback, _kv
 from ._bytes import Data, to_bytes
-from ._coordinator import Coordinator, Steps, Subscription, WatchState, deadline
-from ._library import NEVER
+from ._coordinator import Coordinator, Steps, WatchState
+from ._driver import Driver
 from ._session import Answer, Path, Request, Session, Way, check_timeout, result_of
 from ._structs import bounds
-from .errors import Canceled, Timeout
 from .handles import Lease, Lock, Watch
 from .mvcc import Comparison, Get, LeaseStatus, Record, Result, Txn
 from .mvcc import Request as MvccRequest
 from .standing import Standing
 
 T = TypeVar("T")
-
-_LONGEST_POLL = 3600_000                # ms
 
 
 class Client:
@@ -39,17 +30,16 @@ class Client:
     operation times out after `timeout` seconds, or never if that is None.
 
     Any number of threads may share it. Up to 128 clients may use one key at a time.
-    A child of fork() gets a session of its own when it first uses the client.
+    A signal handler may use it too, or raise an exception, which ends the interrupted call.
+    A child of fork() gets a session of its own when it first uses the client. The parent's locks,
+    leases and watches stay the parent's.
     """
 
     def __init__(self, cluster: Optional[Path] = None, key: Optional[Path] = None, *,
                  timeout: Optional[float] = 30) -> None:
         self.timeout = check_timeout(timeout)
         self._session = Session(cluster, key)
-        # Watches that were garbage-collected, and must still be closed.
-        self._discarded: deque[Subscription] = deque()
-        self._start_threading()
-        _clients.add(self)
+        self._driver = Driver(self._session)
 
     def __enter__(self) -> Client:
         return self
@@ -60,9 +50,7 @@ class Client:
 
     def close(self) -> None:
         """Close the session. Closing twice is harmless."""
-        with self._lock:
-            self._session.close()
-            self._wake()
+        self._driver.close()
 
     @property
     def id(self) -> int:
@@ -71,11 +59,7 @@ class Client:
 
     def standings(self) -> Sequence[Standing]:
         """Return for each replica how many of its replies were compared, and were wrong."""
-        with self._lock:
-            self._session.own()
-            if not self._polling:
-                self._turn(0)           # take the replies that came after the last result
-            return self._session.standings()
+        return self._driver.standings()
 
     # ---- operations of any service
 
@@ -245,120 +229,7 @@ class Client:
         return operation.result(self._answer(Request(operation.way, operation.data)))
 
     def _answer(self, request: Request) -> Answer:
-        end = deadline(self.timeout)
-        answers: list[Answer] = []
-        with self._lock:
-            # Wait for a free slot in the client's window. An operation whose caller has given up
-            # keeps its slot until it completes.
-            while not self._session.submit(request, self.timeout, answers.append):
-                if time.monotonic_ns() >= end:
-                    raise Timeout("earlier operations have no answer yet; this one was not sent")
-                self._turn(end)
-            self._wake()
-            while not answers:
-                self._turn(NEVER)
-        return answers[0]
+        return self._driver.answer(request, self.timeout)
 
     def _drive(self, begin: Callable[[Coordinator], Steps[T]]) -> T:
-        with self._lock:
-            return self._finish(begin(self._session.mvcc()))
-
-    def _drive_always(self, steps: Steps[T]) -> T:
-        """Like _drive(), but also run the steps if the client is closed, as cleanup must."""
-        with self._lock:
-            self._session.own()
-            return self._finish(steps)
-
-    def _finish(self, steps: Steps[T]) -> T:
-        try:
-            while True:
-                signal, end = next(steps)
-                self._wake()
-                while not signal.is_set and time.monotonic_ns() < end:
-                    self._turn(end)
-        except StopIteration as stop:
-            result: T = stop.value
-            return result
-        finally:
-            steps.close()
-            self._keep_renewing()
-
-    # ---- threads: one waiting thread polls the socket for all, with the lock released
-
-    def _start_threading(self) -> None:
-        self._lock = threading.Lock()
-        self._progress = threading.Condition(self._lock)
-        self._polling = False
-        self._renewer: Optional[threading.Thread] = None
-        self._wakeup = os.pipe2(os.O_CLOEXEC | os.O_NONBLOCK)
-        for descriptor in self._wakeup:
-            weakref.finalize(self, os.close, descriptor).atexit = False
-
-    def _wake(self) -> None:
-        """Interrupt the thread that polls, so that it sends new requests and sees new deadlines."""
-        if self._polling:
-            with contextlib.suppress(BlockingIOError):
-                os.write(self._wakeup[1], b".")
-
-    def _turn(self, end: int) -> None:
-        """Wait for a reply or a deadline, and process it.
-
-        The waiting is done in Python and not in libpbft, so that signal handlers can run.
-        """
-        if self._session.closed:
-            raise Canceled("the client is closed")
-        if self._polling:
-            self._progress.wait(None if end == NEVER else (end - time.monotonic_ns()) / 1e9)
-            return
-        while self._discarded:
-            self._discarded.pop().close()
-        due = min(self._session.deadline(), end)
-        waiter = select.poll()
-        waiter.register(self._session.fileno(), select.POLLIN)
-        waiter.register(self._wakeup[0], select.POLLIN)
-        self._polling = True
-        self._lock.release()
-        try:
-            ready = waiter.poll(min(max(0, due - time.monotonic_ns()) / 1e6, _LONGEST_POLL))
-        finally:
-            self._lock.acquire()
-            self._polling = False
-            self._progress.notify_all()
-        if (self._wakeup[0], select.POLLIN) in ready:
-            os.read(self._wakeup[0], 4096)
-        self._session.poll()
-
-    def _keep_renewing(self) -> None:
-        """Send what is queued, and let a thread poll while there are leases to renew."""
-        def renew() -> None:
-            with self._lock:
-                while self._session.renews:
-                    self._turn(NEVER)
-                self._renewer = None
-
-        self._wake()
-        if self._session.renews and not self._renewer:
-            self._renewer = threading.Thread(target=renew, name="pbft leases", daemon=True)
-            self._renewer.start()
-        elif not self._polling and self._session.deadline() <= time.monotonic_ns():
-            self._session.poll()
-
-    def _after_fork(self) -> None:
-        """Reset the locking in a child of fork(), which has none of the parent's other threads.
-
-        If one of them held the lock, it may have been inside libpbft, so abandon that client.
-        """
-        if self._lock.locked():
-            self._session.abandon()
-        self._start_threading()
-
-
-_clients: weakref.WeakSet[Client] = weakref.WeakSet()
-
-
-def _after_fork_in_child() -> None:
-    for client in _clients:
-        client._after_fork()  # pylint: disable=protected-access
-
-
-os.register_at_fork(after_in_child=_after_fork_in_child)
+        return self._driver.drive(begin)

@@ -21,9 +21,10 @@ class Canceled(Error):
 class Replaced(Error):
     """This client's session has ended. The operation may have executed.
 
-    Either another process has used this client since fork(), or another program has started a newer
-    session with the same client id. The latter happens if replicas or clients of an earlier release
-    take part, or if this client was cut off for half a minute while another machine needed its id.
+    Either this is a child of fork() and the operation or watch is its parent's, or another program
+    has started a newer session with the same client id. The latter happens if replicas or clients
+    of an earlier release take part, or if this client was cut off for half a minute while another
+    machine needed its id.
     """
 
 

@@ -6,7 +6,7 @@ import weakref
 from typing import TYPE_CHECKING, Optional
 
 from ._bytes import Data
-from ._coordinator import WatchState
+from ._coordinator import WatchState, deadline
 from ._handles import LeaseBase, LockBase
 from .errors import Canceled
 from .mvcc import Event
@@ -27,17 +27,22 @@ class Watch:
     def __init__(self, client: Client, state: WatchState) -> None:
         self._client, self._state = client, state
         self.revision = 0
-        weakref.finalize(self, client._discarded.append, state)
+        weakref.finalize(self, client._driver.discarded.append, state)
 
     def next(self, timeout: Optional[float] = None) -> Optional[Event]:
         """Return the next event, or None if there is none within timeout seconds."""
-        return self._client._drive(lambda _: self._state.next(timeout))
+        end, events = deadline(timeout), self._state.events
+        while self._client._drive(lambda _: self._state.wait_for_event(end)):
+            # Python runs handlers and other threads only at calls and at the end of a loop.
+            if events:
+                event = events[0]
+                del events[0]
+                return event
+        return None
 
     def close(self) -> None:
         """Stop watching. Another thread may call this to end an iteration."""
-        with self._client._lock:
-            self._state.close()
-            self._client._wake()
+        self._client._driver.discard(self._state)
 
     def __iter__(self) -> Watch:
         return self
@@ -65,11 +70,21 @@ class Lease(LeaseBase):
         self._client = client
 
     def __enter__(self) -> Lease:
-        self._client._drive(lambda owner: self._begin(owner, self._client.timeout))
-        return self
+        earlier = self._state
+        try:
+            self._client._drive(lambda owner: self._begin(owner, self._client.timeout))
+            return self
+        except BaseException:
+            if self._state is not earlier:
+                self._client._driver.discard(self._state)
+            raise
 
-    def __exit__(self, *exception: object) -> None:
-        self._client._drive_always(self._end(self._client.timeout))
+    def __exit__(self, kind: Optional[type[BaseException]], *exception: object) -> None:
+        try:
+            self._client._driver.clean_up(self._end(kind, self._client.timeout))
+        except BaseException:
+            self._client._driver.discard(self._state)
+            raise
 
 
 class Lock(LockBase):
@@ -81,8 +96,18 @@ class Lock(LockBase):
         self._client = client
 
     def __enter__(self) -> Lock:
-        self._client._drive(lambda owner: self._begin(owner, self._client.timeout))
-        return self
+        earlier = self._state
+        try:
+            self._client._drive(lambda owner: self._begin(owner, self._client.timeout))
+            return self
+        except BaseException:
+            if self._state is not earlier:
+                self._client._driver.discard(self._state)
+            raise
 
     def __exit__(self, kind: Optional[type[BaseException]], *exception: object) -> None:
-        self._client._drive_always(self._end(kind is not None))
+        try:
+            self._client._driver.clean_up(self._end(kind))
+        except BaseException:
+            self._client._driver.discard(self._state)
+            raise
