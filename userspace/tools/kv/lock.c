@@ -7,7 +7,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/signalfd.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/util/clock.h"
@@ -19,6 +18,7 @@
 struct holder {
 	struct tool *t;
 	struct pbft_mvcc_lock *lock;
+	struct supervisor *supervisor;
 	int signals;
 	sigset_t old_mask;
 	s64 token;
@@ -39,21 +39,22 @@ static void lock_changed(void *arg, int err, s64 token)
 static void handle_signal(struct holder *h)
 {
 	struct signalfd_siginfo info;
-	int status;
 
 	if (read(h->signals, &info, sizeof(info)) != sizeof(info))
 		return;
 	if (info.ssi_signo != SIGCHLD) {
 		h->signal = info.ssi_signo;
+		if (h->signal != SIGHUP)
+			h->supervisor->interrupted = true;
 		/*
 		 * Forward the signal, unless it came from the terminal, which sent it to the
 		 * command too.
 		 */
 		if (h->child && info.ssi_code != SI_KERNEL)
 			kill(h->child, info.ssi_signo);
-	} else if (h->child && waitpid(h->child, &status, WNOHANG) > 0) {
-		h->child = 0;
-		h->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	} else if (h->child) {
+		h->status = supervisor_status(h->child);
+		h->child = h->status < 0 ? h->child : 0;
 	}
 }
 
@@ -67,19 +68,27 @@ static void poll_once(struct holder *h, u64 until)
 	ppoll(p, ARRAY_SIZE(p), &(struct timespec){ ns / NSEC_PER_SEC, ns % NSEC_PER_SEC }, NULL);
 	handle_signal(h);
 	h->lost = min(pbft_mvcc_poll(h->t->mvcc, 0), 0) ?: h->lost;
+	if (h->lock && !h->lost)
+		h->supervisor->valid_until = pbft_mvcc_lock_valid_until(h->lock);
+}
+
+/* After an outage, the lock may be granted with too little time left. The next renewal mends that. */
+static bool may_begin(const struct holder *h, char **command)
+{
+	return h->token && (!*command || now_ns() < supervisor_deadline(h->supervisor));
 }
 
 /*
  * Wait for the lock. --timeout limits the wait for the cluster's answer, and --wait the wait for
  * other holders.
  */
-static int acquire(struct holder *h)
+static int acquire(struct holder *h, char **command)
 {
 	const u64 wait = h->t->wait, answered_by = h->t->timeout ? now_ns() + h->t->timeout : U64_MAX;
 	const u64 queued_until = answered_by + min(wait, U64_MAX - answered_by);
 
 	pbft_mvcc_lock_set_wait(h->lock, wait);
-	while (!h->token && !h->lost && !h->signal) {
+	while (!may_begin(h, command) && !h->lost && !h->signal) {
 		const u64 until = pbft_mvcc_lock_lease(h->lock) ? queued_until : answered_by;
 
 		if (now_ns() >= until)
@@ -101,7 +110,7 @@ static pid_t start_command(const struct holder *h, char **command)
 	snprintf(lease, sizeof(lease), "%016llx", (unsigned long long)pbft_mvcc_lock_lease(h->lock));
 	if (setenv("PBFT_LOCK_TOKEN", token, 1) || setenv("PBFT_LOCK_LEASE", lease, 1))
 		return -1;
-	return supervisor_start(command, &h->old_mask);
+	return supervisor_start(h->supervisor, command, &h->old_mask);
 }
 
 static int hold_lock(struct holder *h, char **command)
@@ -116,14 +125,16 @@ static int hold_lock(struct holder *h, char **command)
 	}
 	while (!h->lost && (*command ? h->child : !h->signal))
 		poll_once(h, U64_MAX);
-	if (!h->lost || (*command && !h->child))
+	if (h->supervisor->expired)
+		h->lost = h->lost ?: -ETIMEDOUT;
+	else if (!h->lost || (*command && !h->child))
 		return h->status;
 	report_error("the lock is lost, because %s%s",
 		     h->lost == -ETIMEDOUT ? "its lease could not be renewed in time" :
 		     h->lost > 0 && h->lost != PBFT_MVCC_DENIED ?
 		     "its lease has ended or its key was deleted" :
 		     pbft_mvcc_explain(h->t->mvcc, h->lost),
-		     h->child ? "; the command is stopped" : "");
+		     *command ? "; the command is stopped" : "");
 	if (h->child)
 		supervisor_stop(h->child);
 	h->child = 0;
@@ -142,10 +153,12 @@ static void released(void *arg, int err, struct pbft_mvcc_response *res)
  */
 static void release(struct holder *h, s64 ttl)
 {
+	struct pbft_mvcc_lock *lock = h->lock;
 	static bool done;
 
 	h->signal = 0;
-	if (pbft_mvcc_lock_close(h->lock, min_t(s64, ttl, DEFAULT_TTL) * NSEC_PER_SEC, released, &done))
+	h->lock = NULL;
+	if (pbft_mvcc_lock_close(lock, min_t(s64, ttl, DEFAULT_TTL) * NSEC_PER_SEC, released, &done))
 		return;
 	while (!done && !h->signal)
 		poll_once(h, U64_MAX);
@@ -154,7 +167,9 @@ static void release(struct holder *h, s64 ttl)
 static int run_locked(struct tool *t, const char *name, const char *value, char **command)
 {
 	const s64 ttl = t->ttl ?: DEFAULT_TTL;
-	struct holder h = { .t = t };
+	struct holder h = {
+		.t = t, .supervisor = supervisor_new(min_t(s64, ttl, PBFT_MVCC_TTL_MAX) * (u64)NSEC_PER_SEC),
+	};
 	sigset_t set;
 	int ret;
 
@@ -164,12 +179,12 @@ static int run_locked(struct tool *t, const char *name, const char *value, char 
 	signal(SIGCHLD, SIG_DFL);
 	sigprocmask(SIG_BLOCK, &set, &h.old_mask);
 	h.signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-	ret = mvcc_exit_status(t, h.signals < 0 ? -errno :
+	ret = mvcc_exit_status(t, h.signals < 0 || !h.supervisor ? -errno :
 			       pbft_mvcc_lock_open(&h.lock, t->mvcc, pbft_slice_of(name),
 						   pbft_slice_of(value), ttl, lock_changed, &h));
 	if (ret)
 		return ret;
-	ret = acquire(&h) ?: hold_lock(&h, command);
+	ret = acquire(&h, command) ?: hold_lock(&h, command);
 	release(&h, ttl);
 	return ret;
 }

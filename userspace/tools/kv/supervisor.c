@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -14,7 +15,27 @@
 #define STOP_SIGNAL	SIGRTMIN
 #define ORPHAN_SIGNAL	(SIGRTMIN + 1)
 #define KILL_AFTER	(2 * NSEC_PER_SEC)
+/* SIGKILL precedes the lease's end by this time, which the processes have to die. */
+#define KILL_MARGIN	(NSEC_PER_SEC / 2)
 #define RETRY_US	10000
+
+/*
+ * A lease is renewed when two thirds of it remain. A short one must leave time for the renewal's
+ * answer, so KILL_MARGIN shrinks to a tenth of the TTL, and KILL_AFTER to a fifth.
+ */
+static u64 kill_deadline(const struct supervisor *s)
+{
+	const u64 until = s->valid_until, margin = min_t(u64, KILL_MARGIN, s->ttl / 10);
+
+	return until - min(until, margin);
+}
+
+u64 supervisor_deadline(const struct supervisor *s)
+{
+	const u64 kill_at = kill_deadline(s), grace = min_t(u64, KILL_AFTER, s->ttl / 5);
+
+	return kill_at - min(kill_at, grace);
+}
 
 /*
  * Return the parent of @pid, or 0 if the process is gone. Its name in /proc/PID/stat may contain
@@ -59,7 +80,7 @@ static bool signal_descendants(pid_t command, int signal)
 	bool any = false;
 
 	if (!proc || parent_of(getpid()) != getppid()) {
-		any = !waitpid(command, NULL, WNOHANG) && !kill(command, signal);
+		any = command && !waitpid(command, NULL, WNOHANG) && !kill(command, signal);
 	} else {
 		while ((e = readdir(proc))) {
 			const pid_t pid = atoi(e->d_name);
@@ -81,18 +102,27 @@ static bool has_children(void)
 	return !pid;
 }
 
-/*
- * Send SIGTERM to all descendants, and SIGKILL after @grace ns. SIGKILL is repeated, because a
- * process may fork while /proc is being read.
- */
-static void end_descendants(pid_t command, u64 grace)
+/* SIGKILL is repeated, because a process may fork while /proc is being read. */
+static void kill_descendants(pid_t command)
 {
-	const u64 kill_at = now_ns() + grace;
-
-	if (grace)
-		signal_descendants(command, SIGTERM);
-	while (has_children() && (now_ns() < kill_at || signal_descendants(command, SIGKILL)))
+	while (has_children() && signal_descendants(command, SIGKILL))
 		usleep(RETRY_US);
+}
+
+static void end_descendants(const struct supervisor *s, pid_t command)
+{
+	const u64 kill_at = now_ns() + KILL_AFTER;
+
+	if (now_ns() < kill_deadline(s))
+		signal_descendants(command, SIGTERM);
+	while (has_children() && now_ns() < min(kill_at, kill_deadline(s)))
+		usleep(RETRY_US);
+	kill_descendants(command);
+}
+
+static int exit_status(int status)
+{
+	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
 static void exec_command(char **command, const sigset_t *mask, pid_t parent)
@@ -106,19 +136,61 @@ static void exec_command(char **command, const sigset_t *mask, pid_t parent)
 	_exit(access(command[0], F_OK) ? 127 : 126);
 }
 
+static int next_signal(const sigset_t *all, siginfo_t *info, u64 until)
+{
+	const u64 now = now_ns(), ns = max(until, now) - now;
+
+	return sigtimedwait(all, info, &(struct timespec){ ns / NSEC_PER_SEC, ns % NSEC_PER_SEC });
+}
+
+/*
+ * Wait for the command @child, and return its exit status. A command that ends by itself may leave
+ * processes behind on purpose. Those of an interrupted one would still be doing its work.
+ */
+static int watch_command(struct supervisor *s, pid_t child, const sigset_t *all, pid_t parent)
+{
+	for (;;) {
+		siginfo_t info;
+		const int signal = next_signal(all, &info, supervisor_deadline(s));
+		int status;
+		pid_t pid;
+
+		if (getppid() != parent) {
+			kill_descendants(child);
+			return EXIT_CLUSTER;
+		}
+		if (signal > 0 && signal != STOP_SIGNAL && info.si_code == SI_USER && info.si_pid == parent)
+			kill(child, signal);
+		while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+			if (pid != child)
+				continue;
+			if (WIFSIGNALED(status) || s->interrupted || signal == STOP_SIGNAL)
+				end_descendants(s, 0);
+			return exit_status(status);
+		}
+		s->expired = now_ns() >= supervisor_deadline(s);
+		if (s->expired || signal == STOP_SIGNAL) {
+			end_descendants(s, child);
+			return EXIT_CLUSTER;
+		}
+	}
+}
+
 /*
  * The supervisor process: run @command, and return its exit status. It is a subreaper, so that
  * orphans of the command remain its descendants and can be found.
  */
-static int supervise(char **command, const sigset_t *mask, const sigset_t *all, pid_t parent)
+static int supervise(struct supervisor *s, char **command, const sigset_t *mask, const sigset_t *all,
+		     pid_t parent)
 {
 	const pid_t self = getpid();
-	siginfo_t info;
-	pid_t child, pid;
-	int status;
+	pid_t child;
 
 	if (prctl(PR_SET_CHILD_SUBREAPER, 1) || prctl(PR_SET_PDEATHSIG, ORPHAN_SIGNAL) ||
 	    getppid() != parent)
+		return EXIT_CLUSTER;
+	s->expired = now_ns() >= supervisor_deadline(s);
+	if (s->expired)
 		return EXIT_CLUSTER;
 	child = fork();
 	if (child < 0) {
@@ -127,38 +199,56 @@ static int supervise(char **command, const sigset_t *mask, const sigset_t *all, 
 	}
 	if (!child)
 		exec_command(command, mask, self);
-	for (;;) {
-		const int signal = sigwaitinfo(all, &info);
-
-		if (signal == STOP_SIGNAL || getppid() != parent) {
-			end_descendants(child, signal == STOP_SIGNAL ? KILL_AFTER : 0);
-			return EXIT_CLUSTER;
-		}
-		if (signal > 0 && info.si_code == SI_USER && info.si_pid == parent)
-			kill(child, signal);
-		while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
-			if (pid == child)
-				return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-	}
+	/* Survive a SIGSTOP or SIGKILL that is sent to pbft-kv's process group, or to its name. */
+	setsid();
+	prctl(PR_SET_NAME, "pbft-supervisor");
+	return watch_command(s, child, all, parent);
 }
 
-pid_t supervisor_start(char **command, const sigset_t *mask)
+struct supervisor *supervisor_new(u64 ttl)
+{
+	struct supervisor *s = mmap(NULL, sizeof(*s), PROT_READ | PROT_WRITE,
+				    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+	if (s == MAP_FAILED)
+		return NULL;
+	s->ttl = ttl;
+	return s;
+}
+
+pid_t supervisor_start(struct supervisor *s, char **command, const sigset_t *mask)
 {
 	const pid_t parent = getpid();
 	sigset_t all, old;
 	pid_t pid;
 
+	/* If the supervisor is killed, the command's descendants become ours. */
+	if (prctl(PR_SET_CHILD_SUBREAPER, 1))
+		return -1;
 	sigfillset(&all);
 	sigprocmask(SIG_SETMASK, &all, &old);
 	pid = fork();
 	if (!pid)
-		_exit(supervise(command, mask, &all, parent));
+		_exit(supervise(s, command, mask, &all, parent));
 	sigprocmask(SIG_SETMASK, &old, NULL);
 	return pid;
 }
 
 void supervisor_stop(pid_t supervisor)
 {
-	if (!kill(supervisor, STOP_SIGNAL))
-		waitpid(supervisor, NULL, 0);
+	kill(supervisor, STOP_SIGNAL);
+	kill(supervisor, SIGCONT);
+	waitid(P_PID, supervisor, &(siginfo_t){ 0 }, WEXITED | WNOWAIT);
+	supervisor_status(supervisor);
+}
+
+int supervisor_status(pid_t supervisor)
+{
+	int status;
+
+	if (waitpid(supervisor, &status, WNOHANG) <= 0)
+		return -1;
+	if (WIFSIGNALED(status))
+		kill_descendants(0);
+	return exit_status(status);
 }
