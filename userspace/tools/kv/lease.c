@@ -78,6 +78,10 @@ static bool parse_request(int argc, char **argv, struct pbft_mvcc_request *rq)
 	for (size_t i = 0; i < ARRAY_SIZE(verbs); i++)
 		if (!strcmp(argv[0], verbs[i].name))
 			rq->type = verbs[i].type;
+	if (!strcmp(argv[0], "timetolive")) {
+		report_error("timetolive is a verb of etcdctl: use \"lease show ID\"");
+		return false;
+	}
 	if (!rq->type || (argc == 1) != (rq->type == PBFT_MVCC_LEASES)) {
 		report_error("usage: pbft-kv ... lease grant TTL | renew ID | keep-alive ID | revoke ID | show ID | list");
 		return false;

@@ -9,6 +9,8 @@
 
 #include "lib/cli/output.h"
 #include "lib/cli/no_coredump.h"
+#include "lib/cli/suggest.h"
+#include "habits.h"
 #include "mvcc.h"
 
 struct command {
@@ -100,10 +102,37 @@ LOGIN_HELP
 
 static const struct command *find_command(const char *name)
 {
-	for (u32 i = 0; i < ARRAY_SIZE(commands); i++)
+	struct suggestion s = { .typed = name };
+
+	for (u32 i = 0; i < ARRAY_SIZE(commands); i++) {
 		if (!strcmp(commands[i].name, name))
 			return &commands[i];
-	bad_usage("there is no command \"%s\"", name);
+		suggest(&s, commands[i].name);
+	}
+	if (remedy_for_command(name))
+		bad_usage("there is no command \"%s\": %s", name, remedy_for_command(name));
+	bad_usage("there is no command \"%s\"%s", name, did_you_mean(&s));
+}
+
+static void refuse_foreign_option(const char *arg)
+{
+	if (remedy_for_option(arg))
+		bad_usage("%s is an option of etcdctl: %s", arg, remedy_for_option(arg));
+}
+
+static void report_wrong_count(const struct command *cmd, const struct tool *t,
+			       const struct command_line *cl)
+{
+	const int args = cl->n_args + !!t->file;
+	const char *remedy = t->file ? NULL : remedy_for_count(cmd->name, args);
+
+	for (int i = 1; args > cmd->max && i < cl->n_args; i++) {
+		refuse_foreign_option(cl->args[i]);
+		if (cl->args[i][0] == '-' && cl->args[i][1])
+			remedy = "an option with one dash goes before the arguments";
+	}
+	report_error("too %s arguments%s%s; usage: pbft-kv ... %s %s", args > cmd->max ? "many" : "few",
+		     remedy ? ": " : "", remedy ?: "", cmd->name, t->file ? "--file FILE KEY" : cmd->args);
 }
 
 /* Return the name of a given option that has a tag, but none of @tags. Return NULL if none has. */
@@ -133,7 +162,7 @@ static bool check_usage(const struct command *cmd, const struct tool *t,
 	    cmd->run != cmd_load_dpkg && cmd->run != cmd_verify_dpkg)
 		report_error("warning: --acked has no effect on %s", cmd->name);
 	if (args < cmd->min || args > cmd->max)
-		report_error("usage: pbft-kv ... %s %s", cmd->name, t->file ? "--file FILE KEY" : cmd->args);
+		report_wrong_count(cmd, t, cl);
 	else if (t->logged && cmd->run != cmd_put)
 		report_error("--logged goes with put only");
 	else if (t->backup && cmd->run != cmd_dump && cmd->run != cmd_load && cmd->run != cmd_verify)
@@ -218,21 +247,32 @@ static bool has_late_options(const struct command *cmd, int argc, char **argv)
 	return cmd->registered;
 }
 
+/* Like read_options(), but an unknown option that etcdctl has gets its own message. */
+static void read_kv_options(struct command_line *cl, int argc, char **argv)
+{
+	if (parse_options(cl, argc, argv) == PARSED_ERROR)
+		for (int i = 1; i < argc && strcmp(argv[i], "--"); i++)
+			if (memmem(cl->error, strlen(cl->error), argv[i], strcspn(argv[i], "=")) ||
+			    !strncmp(argv[i], "-w", 2))
+				refuse_foreign_option(argv[i]);
+	read_options(cl, argc, argv, ANY);
+}
+
 /* Parse the options before the command, after it and, if it allows them, among its arguments. */
 static const struct command *read_command(struct command_line *cl, int argc, char **argv)
 {
 	const struct command *cmd;
 
-	read_options(cl, argc, argv, ANY);
+	read_kv_options(cl, argc, argv);
 	argc = cl->n_args;
 	argv = cl->args;
 	if (!argc)
 		bad_usage("no command");
-	read_options(cl, argc, argv, ANY);
+	read_kv_options(cl, argc, argv);
 	cmd = find_command(argv[0]);
 	cl->in_order = false;
 	if (has_late_options(cmd, cl->n_args, cl->args))
-		read_options(cl, argc, argv, ANY);
+		read_kv_options(cl, argc, argv);
 	return cmd;
 }
 
