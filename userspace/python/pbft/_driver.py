@@ -92,7 +92,7 @@ class Driver:
     # ---- the mutex, which is replaced in a child of fork(), and so is never used in `with`
 
     def _enter(self, work: Callable[..., T], *arguments: Any) -> T:
-        return _signals.shield(self._interrupt, self._locked, work, arguments)
+        return _signals.shield(self._interrupt, lambda: self._locked(work, arguments))
 
     def _locked(self, work: Callable[..., T], arguments: tuple[Any, ...]) -> T:
         self._acquire()
