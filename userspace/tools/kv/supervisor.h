@@ -17,9 +17,9 @@
 /* This is in memory that the caller and the supervisor share. */
 struct supervisor {
 	u64 ttl;			/* of the lease, in ns */
-	_Atomic u64 valid_until;	/* the caller advances this after each renewal */
-	_Atomic bool interrupted;	/* the caller has been asked to stop */
-	_Atomic bool expired;		/* the supervisor has ended the command because of @valid_until */
+	u64 _Atomic valid_until;	/* the caller advances this after each renewal */
+	bool _Atomic interrupted;	/* the caller has been asked to stop */
+	bool _Atomic expired;		/* the supervisor has ended the command because of @valid_until */
 };
 
 /* Return NULL with errno on failure. The memory lasts as long as the process. */
