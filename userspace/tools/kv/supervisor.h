@@ -11,15 +11,15 @@
 
 #include <linux/types.h>
 #include <signal.h>
-#include <stdbool.h>
+#include <stdatomic.h>
 #include <sys/types.h>
 
 /* This is in memory that the caller and the supervisor share. */
 struct supervisor {
 	u64 ttl;			/* of the lease, in ns */
-	u64 _Atomic valid_until;	/* the caller advances this after each renewal */
-	bool _Atomic interrupted;	/* the caller has been asked to stop */
-	bool _Atomic expired;		/* the supervisor has ended the command because of @valid_until */
+	atomic_ullong valid_until;	/* the caller advances this after each renewal */
+	atomic_bool interrupted;	/* the caller has been asked to stop */
+	atomic_bool expired;		/* the supervisor has ended the command because of @valid_until */
 };
 
 /* Return NULL with errno on failure. The memory lasts as long as the process. */
