@@ -34,6 +34,10 @@ says 2 'options follow the command' -c cluster.conf members
 says 2 'did you mean "--timeout"' members --timout 1
 says 2 'too many arguments: list' members list
 check "pbft-etcd --metrics" exits 2 listen-metrics pbft-etcd --metrics 127.0.0.1:1
+check "pbft-redis --port" exits 2 'have --listen' pbft-redis --port 1
+check "pbft-redis --requirepass" exits 2 'any password' pbft-redis --requirepass secret
+says 2 'members" shows the roles' roles
+says 2 'such as --voting' wait r
 check "the help begins with everyday commands" \
 	[ "$(pbftctl help | grep ':$' | sed -n '1p; $p' | tr -d '\n')" = 'Look at the cluster:Set up by hand:' ]
 
@@ -63,6 +67,13 @@ pbftctl init $machines >out || bail "init fails"
 says 1 'new directory.*invite and apply' init m1 m2 m3 m4
 says 3 'no answer\|time' members --timeout 0.1
 says 1 'needs a client.key' members -k cluster/admin.key
+says 1 'client.key of that cluster' members -k named/client.key
+says 1 'a directory; name the file in it' members -c cluster
+says 1 'a bundle.*pbftctl join' members -c cluster/clients.bundle
+says 1 'a bundle.*pbftctl join' members -k cluster/clients.bundle
+says 1 'a bundle.*pbftctl join' apply rekey -k cluster/clients.bundle
+check "pbft-kv -c BUNDLE" exits 2 'a bundle.*pbftctl join' pbft-kv -c cluster/clients.bundle get key
+says 1 'a cluster file follows -c' doctor cluster/cluster.conf
 says 2 'needs --client' invite app --role web
 
 check "a machine's name stands for its id" [ "$(pbftctl change remove localhost | tail -n 1)" = 'remove 4' ]
@@ -89,6 +100,11 @@ says 1 'write it as Retain' change set retain=24h
 says 1 'forever' change set Retain=7
 says 1 'such as 500ms' change set Timeout=1000
 says 2 'ROLE read|write PREFIX' change allow web rw
+says 1 'allow ROLE read|write PREFIX' change allow web /web/ write
+says 2 'disallow takes only ROLE PREFIX' change disallow web write /web/
+says 2 'rekey takes no argument' change rekey now
+says 1 'share ROLE PERCENT, and 100 lifts' change share web 0
+says 2 'share ROLE 100' change unshare web
 says 1 'pbftctl pubkey new.key' change client 110 new.key
 says 1 'invite NAME --client' change client web "$(pbftctl pubkey new.key)"
 says 2 'needs quotes' change allow web read -- *
@@ -96,6 +112,9 @@ says 1 'pbftctl apply takes steps' submit rekey
 says 1 'not a change.*pbftctl change' sign cluster/cluster.conf
 pbftctl change rekey | pbftctl sign - -k cluster/admin.key >signed 2>err
 check "sign passes a change through a pipe" sh -c 'pbftctl sign signed | grep -q "can be submitted"'
+check "a share with a percent sign is described" \
+	sh -c 'pbftctl change share web 5% | pbftctl sign - 2>&1 | grep -q "share of 5% of the"'
+check "and so is its end" sh -c 'pbftctl change share web 100 | pbftctl sign - 2>&1 | grep -q "no limit"'
 mv cluster/admin.key .
 says 2 "no administrator's key.*init" apply rekey
 

@@ -64,6 +64,7 @@ for wrong in 0 101 2.5 five; do
 	check "\"$wrong\" is no share" refused 'is not a share' heavy "$wrong"
 done
 check "a role that does not exist gets no share" refused 'there is no role haevy' haevy 5
+check "and loses none" refused 'there is no role haevy' haevy 100
 check "a role gets a share" agree share heavy 1%
 members && grep -q '^     share    1 percent' out && members --json && grep -q '"share": *1\b' out
 ok $? "pbftctl members shows it" out

@@ -37,8 +37,10 @@ bool login_cluster(struct login *l, struct pbft_cluster **cluster)
 	if (!l->cluster_file)
 		return false;
 	if (l->saved_cluster ? pbft_cluster_open_copy(cluster, l->cluster_file, l->saved_cluster, l->error, size) :
-			       pbft_cluster_open(cluster, l->cluster_file, l->error, size))
+			       pbft_cluster_open(cluster, l->cluster_file, l->error, size)) {
+		pbft_advise_on_file(l->cluster_file, l->error, size);
 		return false;
+	}
 	if (l->name && !login_by_name(l, *cluster))
 		bad_usage("--id: %s", l->error);
 	return true;
@@ -48,7 +50,12 @@ bool login_key(struct login *l)
 {
 	l->key_file = pbft_find_client_key(l->key_file, l->cluster_file, "-k FILE", l->error,
 					   sizeof(l->error));
-	return l->key_file && !pbft_key_load(l->key_file, false, l->key, l->error, sizeof(l->error));
+	if (!l->key_file)
+		return false;
+	if (!pbft_key_load(l->key_file, false, l->key, l->error, sizeof(l->error)))
+		return true;
+	pbft_advise_on_file(l->key_file, l->error, sizeof(l->error));
+	return false;
 }
 
 static bool check_key(struct login *l, const struct pbft_cluster *cluster, const char *name)
@@ -68,7 +75,7 @@ static bool check_key(struct login *l, const struct pbft_cluster *cluster, const
 		snprintf(l->error, sizeof(l->error), "%s: cannot derive the public key from this private key: %s",
 			 l->key_file, strerror(-rc));
 	else if (pbft_cluster_client_id(cluster, public_key, &l->id))
-		snprintf(l->error, sizeof(l->error), "%s: the key belongs to no client in %s; this needs a client.key, not the key of an administrator or replica",
+		snprintf(l->error, sizeof(l->error), "%s: the key belongs to no client in %s; this needs a client.key of that cluster, not the key of an administrator or replica; for a new client, \"pbftctl members\" updates the file",
 			 l->key_file, name);
 	return l->id;
 }

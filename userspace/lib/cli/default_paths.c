@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "default_paths.h"
+#include "lib/util/file.h"
 
 #define DIRECTORY_FILE	DEFAULT_DIRECTORY "/cluster.conf"
 
@@ -94,4 +95,30 @@ const char *pbft_find_client_key(const char *given, const char *cluster_file, co
 		snprintf(err, errlen, "no private key: %s was not given, PBFT_KEY is not set, and " PBFT_CONF_DIR "/client.key does not exist; \"pbftctl invite NAME --client\" makes a client's key",
 			 option);
 	return path;
+}
+
+static bool is_bundle(const char *path)
+{
+	char *text, err[256];
+	bool found;
+
+	if (pbft_file_text(path, 4 << 20, &text, err, sizeof(err)))
+		return false;
+	found = strstr(text, BUNDLE_MARK);
+	explicit_bzero(text, strlen(text));
+	free(text);
+	return found;
+}
+
+void pbft_advise_on_file(const char *path, char *err, size_t errlen)
+{
+	const size_t len = strlen(err);
+	struct stat sb;
+
+	if (stat(path, &sb))
+		return;
+	if (S_ISDIR(sb.st_mode))
+		snprintf(err + len, errlen - len, "; name the file in it, such as cluster.conf or client.key");
+	else if (S_ISREG(sb.st_mode) && is_bundle(path))
+		snprintf(err + len, errlen - len, "; this is a bundle, from which \"pbftctl join BUNDLE --dir DIR\" installs the cluster file and the key");
 }

@@ -12,6 +12,7 @@
 #define PBFT_CONF_DIR		"/etc/pbft"
 #define PBFT_STATE_DIR		"/var/lib/pbft"	/* holds NAME/db for each unit pbft@NAME */
 #define DEFAULT_DIRECTORY	"cluster"
+#define BUNDLE_MARK		"# kpbft bundle, format "
 
 /*
  * Return the path of the cluster file: @given unless it is NULL, else the value of PBFT_CLUSTER,
@@ -29,5 +30,7 @@ const char *pbft_find_client_key(const char *given, const char *cluster_file, co
 const char *pbft_directory_cluster(void);
 /* Return the @path of the file @name beside @file, or NULL if that is NULL or has no such neighbour. */
 const char *pbft_find_beside(char path[PATH_MAX], const char *file, const char *name);
+/* @path could not be loaded. If it is a directory or a bundle, add what to do to the message @err. */
+void pbft_advise_on_file(const char *path, char *err, size_t errlen);
 
 #endif /* PBFT_LIB_CLI_DEFAULT_PATHS_H */

@@ -27,7 +27,7 @@ void refuse(struct command_line *cl, const char *fmt, ...)
 	va_end(ap);
 }
 
-/* Options that people know from etcd, or from another of our programs. */
+/* Options that people know from etcd or Redis, or from another of our programs. */
 static const char *const habits[][2] = {
 	{ "--listen-client-urls", "pbft-etcd has --listen ADDRESS:PORT" },
 	{ "--advertise-client-urls", "pbft-etcd has --advertise-client-url" },
@@ -38,6 +38,10 @@ static const char *const habits[][2] = {
 	{ "--data-dir", "only replicas store data: see pbftctl join --dir" },
 	{ "--initial-cluster", "pbftctl init names the machines" },
 	{ "--endpoints", "the cluster file of -c names the replicas" },
+	{ "--port", "the gateways have --listen [ADDRESS:]PORT, and the cluster file has the replicas' ports" },
+	{ "--bind", "the gateways and pbftd have --listen" },
+	{ "--requirepass", "pbft-redis accepts any password, and has the role of its key: limit who may connect by a Unix socket" },
+	{ "--maxmemory", "the replicas have pbftd --map-size" },
 	{ "--metrics", "the gateways have --listen-metrics; this one belongs to pbftd, whose options follow -- in pbftctl join --run" },
 };
 

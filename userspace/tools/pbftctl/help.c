@@ -42,7 +42,7 @@ static const struct habit {
 	{ "defrag", NULL, "use \"pbftctl compact NAME\" on each replica's machine" },
 	{ "move-leader", NULL, "use \"pbftctl step-down\" on the primary's machine" },
 	{ "user auth", NULL, "each client has a key: use \"pbftctl invite NAME --client --role ROLE\"" },
-	{ "role", NULL, "use \"pbftctl apply allow ROLE read|write PREFIX\"; \"pbftctl members\" shows the roles" },
+	{ "role roles", NULL, "use \"pbftctl apply allow ROLE read|write PREFIX\"; \"pbftctl members\" shows the roles" },
 	{ "backup save", NULL, "use \"pbftctl snapshot save NAME FILE\" on a replica's machine" },
 	{ "restore", NULL, "use \"pbftctl init MACHINE... --from SNAPSHOT\"" },
 	{ "make-mirror", NULL, "\"pbft-kv dump\" and \"pbft-kv load\" copy keys" },

@@ -228,7 +228,7 @@ static int parse(struct wanted *w, int argc, char **argv)
 		return EXIT_USAGE;
 	if (!w->active && !w->voting && !w->synced && !w->recovered &&
 	    !w->has_view && !w->has_seq && !w->has_stable)
-		return w->released ? 0 : usage_error(w->cmd, "nothing to wait for");
+		return w->released ? 0 : usage_error(w->cmd, "nothing to wait for: name a state, such as --voting");
 	return w->released ? usage_error(w->cmd, "--released goes with no other state, because a released machine runs no replica") : 0;
 }
 

@@ -94,9 +94,10 @@ int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 {
 	char err[512];
 
-	if (pbft_cluster_load(c, path, err, sizeof(err)))
-		return failed(cmd, "%s", err);
-	return 0;
+	if (!pbft_cluster_load(c, path, err, sizeof(err)))
+		return 0;
+	pbft_advise_on_file(path, err, sizeof(err));
+	return failed(cmd, "%s", err);
 }
 
 int find_cluster_path(const struct command *cmd, const char **path)
@@ -175,8 +176,10 @@ static int load_key_by(typeof(pbft_key_load) *load, const struct command *cmd, u
 	char err[512];
 	int rc;
 
-	if (load(path, false, private_key, err, sizeof(err)))
+	if (load(path, false, private_key, err, sizeof(err))) {
+		pbft_advise_on_file(path, err, sizeof(err));
 		return failed(cmd, "%s", err);
+	}
 	rc = pbft_pubkey(public_key, private_key);
 	if (rc)
 		return failed(cmd, "%s: cannot derive the public key from this private key: %s", path,

@@ -12,7 +12,7 @@
 #include "lib/util/file.h"
 #include "lib/util/text.h"
 
-#define MARK		"# kpbft bundle, format "
+#define MARK		BUNDLE_MARK
 #define FIRST_LINE	MARK "1. It has a private key: see pbftctl join."
 /* The bundles of an earlier release have this comment, outside the checksum. */
 #define RETAIN_LINE	"# Replicas join with --retain " DEFAULT_RETAIN "."

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <ctype.h>
 #include <inttypes.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -49,7 +50,7 @@ const char *replacement_text(char text[REPLACEMENT_MAX], const struct doctor *d,
 	if (!d->admins)
 		return "Then replace it by a machine with a new key, in a new Epoch.";
 	snprintf(text, REPLACEMENT_MAX,
-		 "Then replace it with \"pbftctl invite MACHINE --replace %u\", as \"A replica was broken into\" in the manual describes.",
+		 "Then follow \"A replica was broken into\" in the manual, and replace it with \"pbftctl invite MACHINE --replace %u\".",
 		 id);
 	return text;
 }
@@ -265,10 +266,14 @@ static int run(const struct command *cmd, int argc, char **argv)
 	};
 	struct pbft_activity activity;
 	struct probe v;
+	struct stat sb;
 	int rc;
 
 	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1))
 		return EXIT_USAGE;
+	if (name && is_path(name) && !stat(name, &sb) && S_ISREG(sb.st_mode))
+		return failed(cmd, "%s is a file, and NAME is a replica or its directory: a cluster file follows -c",
+			      name);
 	d.key_given = login.key_file;
 	pbft_control_timeout = CONTROL_TIMEOUT;
 	if (probes_as_client(name, &login))

@@ -217,7 +217,7 @@ static void report_results(struct doctor *d, const struct pbft_audit_result *res
 	d->faulty |= result->proven;
 	for_each_replica(id, result->proven)
 		finding(d, PROBLEM, "wrong-results", id,
-			"Replica %u returns wrong results to clients: %u of %u authenticated replies contradict the other replicas' for the same state.\nClients ignore them. Its machine, %s, has been broken into, or its database or service is damaged. Keep its files, and follow \"A replica was broken into\" in the manual. %s",
+			"Replica %u returns wrong results to clients: %u of %u authenticated replies contradict the other replicas' for the same state.\nClients ignore them. Its machine, %s, has been broken into, or its database or service is damaged. Keep its files. %s",
 			id, max(result->wrong[id], 1u), max(result->compared[id], 1u),
 			d->v->health.member[id].address, REPLACEMENT(d, id));
 	for_each_replica(id, d->answered & ~result->proven)

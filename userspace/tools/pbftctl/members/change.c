@@ -54,6 +54,8 @@ static const char *remedy(const char *why)
 		{ "there is no replica", "; \"pbftctl members\" lists the replicas" },
 		{ "there is no client", "; \"pbftctl members\" lists the clients" },
 		{ "a cluster needs at least", "; \"pbftctl members\" lists them, and \"pbftctl invite MACHINE --replace VOTER\" exchanges one" },
+		{ "is not a permission", "; the step is allow ROLE read|write PREFIX" },
+		{ "is not a share", "; the step is share ROLE PERCENT, and 100 lifts the limit" },
 		{ "is not an id", "; an id is a number, and \"pbftctl invite NAME --client\" registers a client by name" },
 	};
 
@@ -200,6 +202,10 @@ static const char *describe_step(const struct pbft_cluster *c, const struct pbft
 		description = "client $1 has no role, and may read and write every key";
 	if (step->kind == pbft_step_kind("allow") && !strcmp(step->arg[2], "*"))
 		description = "the role $1 may $2 every key";
+	if (step->kind == pbft_step_kind("share") && strchr(step->arg[1], '%'))
+		description = "the role $1 has a share of $2 of the replicas' time";
+	if (step->kind == pbft_step_kind("share") && !strncmp(step->arg[1], "100", 3))
+		description = "the role $1 has no limit on its time";
 	for (const char *at = description; *at; at++)
 		out += *at == '$' ? sprintf(out, "%.*s", PBFT_PREFIX_TEXT_SIZE, step->arg[*++at - '1']) :
 				    sprintf(out, "%c", *at);

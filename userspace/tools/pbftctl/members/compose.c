@@ -22,6 +22,7 @@ struct composer {
 	const struct command *cmd;
 	struct pbft_cluster known;	/* a shallow copy, with the standbys of earlier steps */
 	const struct pbft_step_kind *step;	/* the step that lacks an argument */
+	const struct pbft_step_kind *last;	/* the last step that a word has begun */
 	char text[STEPS_BYTES];
 	size_t len;
 };
@@ -79,12 +80,16 @@ static const char *const habits[][2] = {
 	{ "deny", "a role may only do what it is allowed: disallow ROLE PREFIX removes a rule" },
 	{ "delete", "use revoke CLIENT, remove VOTER or forget STANDBY" },
 	{ "promote", "use add STANDBY" },
+	{ "limit", "use share ROLE PERCENT" },
+	{ "unshare", "share ROLE 100 lifts a role's limit" },
+	{ "unassign", "assign CLIENT all lifts a client's restriction" },
 };
 
 static int add_step(struct composer *w, const char *word)
 {
 	struct suggestion s = { .typed = word };
 
+	w->last = pbft_step_kind(word) ?: w->last;
 	if (!*word || pbft_step_kind(word) || !strcmp(word, "signed"))
 		return add_word(w, word);
 	for (size_t i = 0; i < ARRAY_SIZE(habits); i++)
@@ -97,6 +102,9 @@ static int add_step(struct composer *w, const char *word)
 				   word);
 	for (size_t i = 0; pbft_step_kind_at(i); i++)
 		suggest(&s, pbft_step_kind_at(i)->name);
+	if (w->last && !s.best)
+		return usage_error(w->cmd, "%s is not a step of a change, and the step %s takes %s%s; \"pbftctl help steps\" lists the steps",
+				   word, w->last->name, w->last->n_args ? "only " : "no argument", w->last->args);
 	return usage_error(w->cmd, "%s is not a step of a change%s; \"pbftctl help steps\" lists the steps and their arguments",
 			   word, did_you_mean(&s));
 }

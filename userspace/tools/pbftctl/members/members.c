@@ -285,6 +285,8 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 	    supported_check(ch, t->m.now, why))
 		return failed(t->cmd, "refused: %s%s", why,
 			      ch->n_signed ? "" : "; sign it with \"pbftctl sign FILE --key admin.key\"");
+	if (check_shared_roles(t->cmd, ch, &t->m, then))
+		return EXIT_FAILED;
 	/*
 	 * The change must not revoke the client that submits it. We do not know that anybody still
 	 * has another client's key, so the next change might be impossible to submit.

@@ -14,5 +14,8 @@ void warn_of_empty_role(const struct command *cmd, const struct pbft_role *role)
 /* Do so for each role that @ch assigns. @then is the membership after that change. */
 void warn_of_empty_roles(const struct command *cmd, const struct pbft_change *ch,
 			 const struct pbft_members *then);
+/* Refuse a step share whose role is in neither @now nor @then. The replicas accept it for 100. */
+int check_shared_roles(const struct command *cmd, const struct pbft_change *ch,
+		       const struct pbft_members *now, const struct pbft_members *then);
 
 #endif /* PBFT_TOOLS_PBFTCTL_MEMBERS_SHOW_ROLES_H */
