@@ -85,6 +85,7 @@ def in_namespaces(seed: int, options: list[str]) -> Result:
 def in_vm(seed: int, options: list[str]) -> Result:
     package = Path(pbft.client.__file__).parent
     files = [f"{LIBRARY}:/usr/lib/{LIBRARY.name}", f"{VERSIONS}:/{VERSIONS.relative_to(TOP)}",
+             "/bin/cp:/usr/bin/cp",     # that of busybox cannot make a sparse copy
              *python_files()]
     return _result_of([
         "env", f"VM_BUILD={BUILD}", str(TOP / "scripts/vm/vm"), "run", "--mem=2560",
