@@ -29,7 +29,7 @@ new_cluster
 for i in 0 1 2 3; do run $i --genesis; done
 kv 101 put from-kv 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
 "$bin/pbft-redis" -c cluster.conf -k keys/client-100.key -l "$port" -l "$dir/redis.sock" \
-	2>gateway.log &
+	-l "localhost:$((port + 9))" 2>gateway.log &
 pids="$pids $!"
 within 60 listens || bail "pbft-redis does not listen: $(cat gateway.log)"
 
@@ -44,6 +44,8 @@ if command -v redis-cli >/dev/null; then
 	if ip -6 address show lo | grep -q ::1; then
 		[ "$(redis-cli -h ::1 -p "$port" ping)" = PONG ]
 		ok $? "a port without an address is also open at ::1"
+		[ "$(redis-cli -h ::1 -p $((port + 9)) ping)" = PONG ]
+		ok $? "so is one of localhost"
 	else
 		skip "a connection to ::1" "this machine has no IPv6"
 	fi

@@ -63,7 +63,7 @@ pbft-kv --a=x --b --c=x --f=x --i=100 --j --k=x --l --n --o --p --q --r=1 --t=0 
 pbft-bench --cli=100 --clu=x --d=1 --hi=x --i=1 --j=x --l --n --on --op=1 --ra=1 --re=1 --sec=1
 pbft-bench --seq --t=1 --va=1 --wa=1 --wo=put
 pbft-redis --c=x --i=100 --j --k=x --l=1 --s=x --t=1
-pbft-etcd --ad=a://b --au=1 --c=x --i=100 --j --k=x --l=1 --s=x --ti=1 --tls-ce=x --tls-k=x --w=1
+pbft-etcd --ad=http://b:1 --au=1 --c=x --i=100 --j --k=x --l=1 --s=x --ti=1 --tls-ce=x --tls-k=x --w=1
 pbft-etcd --tls-cl=x --tls-client=x --tls-client-=x
 pbftctl wait --a --j --p --rec --rel --se=1 --st=1 --sy --t=1 --vi=1 --vo
 pbftctl genconf --c=100 --f --i=1 --k=x --o=x --r=x --s=x --w=1

@@ -98,7 +98,8 @@ int listen_on(const char *where, u16 default_port, const char *remote_refusal, c
 
 	if (!is_path(where)) {
 		if (parse_address(&a.storage, where, default_port))
-			snprintf(err, errlen, "the listen address \"%s\" is neither ADDRESS:PORT nor the path of a socket", where);
+			snprintf(err, errlen, "the listen address \"%s\" is neither ADDRESS:PORT nor the path of a socket%s",
+				 where, strstr(where, "://") ? "; leave out the scheme" : "");
 		else if (remote_refusal && !is_loopback(&a))
 			snprintf(err, errlen, "%s is reachable from other machines: %s", where, remote_refusal);
 		else

@@ -146,19 +146,28 @@ static bool is_given(const struct runtime *rt, const char *where)
 	return false;
 }
 
+/* Return the port of @where if that names localhost or no host at all, and otherwise NULL. */
+static const char *port_at_localhost(const struct runtime *rt, const char *where)
+{
+	if (where == rt->default_listen || !strcmp(where, "localhost"))
+		return strchr(rt->default_listen, ':') + 1;
+	if (!strncmp(where, "localhost:", strlen("localhost:")))
+		return strchr(where, ':') + 1;
+	return where[strspn(where, "0123456789")] ? NULL : where;
+}
+
 /*
  * Clients find a gateway by the name localhost, which is ::1 first on most machines. So for each of
- * the first @count addresses that names no host, listen there too, if the machine has IPv6.
+ * the first @count addresses that means localhost, listen there too, if the machine has IPv6.
  */
 static bool add_ipv6_loopback(struct runtime *rt, int count)
 {
 	for (int i = 0; i < count; i++) {
-		const char *given = rt->where.v[i];
-		const char *port = given == rt->default_listen ? strchr(given, ':') + 1 : given;
+		const char *port = port_at_localhost(rt, rt->where.v[i]);
 		char *where = rt->ipv6_loopback[i], err[512];
 		int *listener = &rt->listeners[rt->n_listeners];
 
-		if (port[strspn(port, "0123456789")])
+		if (!port)
 			continue;
 		snprintf(where, sizeof(rt->ipv6_loopback[i]), "[::1]:%s", port);
 		*listener = listen_on(where, rt->default_port, NULL, err, sizeof(err));
