@@ -42,10 +42,14 @@ skip_without curl
 join_all
 gateway app "$port" --advertise-client-url ' http://g1:1, https://[::1]:2 '
 check "the member list has all gateways" says cluster/member/list '{}' '"http://g1:1","https://\[::1\]:2"'
-for list in 'http://a:1 http://b:2' 'a=http://a:1' 'http://a:1,' 'http://a:1;http://b:2' a:1 http://a \
-	http://:1 http://a:65536 http://::1:2 'http://[a]:1' http://a:1/v3 ftp://a:1 unix://; do
+for list in 'http://a:1 http://b:2' 'a=http://a:1' 'http://a:1,' 'http://a:1;http://b:2' a:1 http:// \
+	http://a: http://a:65536 http://::1:2 'http://[a]:1' 'http://a/;http://b/' ftp://a:1 unix://; do
 	pbft-etcd --advertise-client-url "$list" 2>err
 	check "the list '$list' is refused" grep -q 'is not a list of URLs.*(entry [12] ' err
+done
+for url in https://a 'https://[::1]/' http://a:1/v3 HTTP://A:1 http://user@a:1 http://:1; do
+	pbft-etcd --advertise-client-url "$url" -c missing.conf 2>err
+	check "the URL $url is accepted" grep -q missing.conf err
 done
 for id in 10 11 12 13; do says lease/grant "{\"ID\":$id,\"TTL\":3600}" TTL || bail "no lease"; done
 

@@ -8,6 +8,7 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -154,7 +155,7 @@ static const char *skip_host(const char *text)
 	struct in6_addr parsed;
 
 	if (*text != '[')
-		return end > text ? end : NULL;
+		return end > text || *text == ':' ? end : NULL;
 	end = strchr(text, ']');
 	if (!end)
 		return NULL;
@@ -163,20 +164,25 @@ static const char *skip_host(const char *text)
 	return inet_pton(AF_INET6, address, &parsed) == 1 ? end + 1 : NULL;
 }
 
+/* Check [USER@]HOST[:PORT][/PATH]. With a port but no host, clients connect to their own machine. */
 static const char *check_address(const char *text)
 {
-	const char *rest = skip_host(text);
+	const char *at = memrchr(text, '@', strcspn(text, "/"));
+	const char *rest = skip_host(at ? at + 1 : text);
 	unsigned long port;
 	char *end;
 
 	if (!rest)
 		return "has no host name, IPv4 address, or IPv6 address in brackets";
-	if (*rest != ':' || !isdigit((u8)rest[1]))
-		return "has no port after its host";
-	port = strtoul(rest + 1, &end, 10);
-	if (!port || port > 65535)
-		return "has a port outside 1 to 65535";
-	return *end && strcmp(end, "/") ? "goes on after its port" : NULL;
+	if (*rest == ':') {
+		port = strtoul(rest + 1, &end, 10);
+		if (!isdigit((u8)rest[1]) || !port || port > 65535)
+			return "has no port from 1 to 65535 after its colon";
+		rest = end;
+	}
+	if (strstr(rest, "://"))
+		return "has a second URL without a comma";
+	return *rest && *rest != '/' ? "goes on after its host and port" : NULL;
 }
 
 /* Return what is wrong with @url, or NULL. */
@@ -192,7 +198,7 @@ static const char *check_url(const char *url)
 	for (size_t i = 0; i < ARRAY_SIZE(schemes); i++) {
 		const size_t len = strlen(schemes[i]);
 
-		if (strncmp(url, schemes[i], len))
+		if (strncasecmp(url, schemes[i], len))
 			continue;
 		if (schemes[i][0] == 'h')
 			return check_address(url + len);
