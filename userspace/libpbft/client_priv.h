@@ -186,6 +186,7 @@ struct pbft_client {
 	struct callback *orphans;
 	u32 n_orphans;
 	bool orphaning;		/* callbacks are added to @orphans instead of being run */
+	u32 tasks;		/* open calls, watches, keepalives and locks of <pbft/mvcc.h> */
 	int called;		/* callbacks run during the current pbft_client_poll() */
 	struct slot slots[PBFT_CLIENT_WINDOW];
 	/* Slots for unordered reads. Reads are numbered separately from ordered requests. */

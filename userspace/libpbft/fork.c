@@ -14,10 +14,15 @@
  *  - No process has used the transport since fork(). Otherwise two would give the same request
  *    number to different operations. The transport counts its uses twice for that: in private
  *    memory, and in a page that stays shared after fork().
+ *
+ * If a key cannot be shared, only one process can use it. A child then also takes the transport
+ * from a living parent, provided that it is unused since fork() and nothing is in progress on it.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -74,16 +79,60 @@ static bool is_unused(const struct fork_guard *g)
 	return __atomic_load_n(g->shared_uses, __ATOMIC_SEQ_CST) == g->uses;
 }
 
-/* A daemon is recognized by its call of setsid(). Other children do not wait. */
+bool pbft_transport_is_shareable(const struct pbft_transport *t)
+{
+	const struct pbft_client *c;
+
+	list_for_each_entry(c, &t->clients, entry)
+		if (!c->sub.enabled)
+			return false;
+	return true;
+}
+
+static bool is_idle(const struct pbft_transport *t)
+{
+	const struct pbft_client *c;
+
+	list_for_each_entry(c, &t->clients, entry)
+		if (c->owed || c->tasks)
+			return false;
+	return !t->calling;
+}
+
+/* A process's name in /proc/PID/stat may contain anything. Its state follows the last ')'. */
+static bool is_running(pid_t pid)
+{
+	char path[32], text[128] = "";
+	const char *end;
+	int fd;
+
+	snprintf(path, sizeof(path), "/proc/%d/stat", pid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	end = read(fd, text, sizeof(text) - 1) > 0 ? strrchr(text, ')') : NULL;
+	close(fd);
+	return end && (!strncmp(end, ") R", 3) || !strncmp(end, ") D", 3));
+}
+
+/*
+ * A daemon is recognized by its call of setsid(). Another child waits only if there is something to
+ * inherit, and only until its parent sleeps.
+ */
+static bool parent_may_be_exiting(const struct pbft_transport *t)
+{
+	return getsid(t->guard.pid) != getsid(0) || (!is_idle(t) && is_running(t->guard.pid));
+}
+
 static bool succeed_parent(struct pbft_transport *t)
 {
-	const u32 wait_ms = getsid(t->guard.pid) != getsid(0) ? PARENT_EXIT_MS : 0;
-
 	for (u32 ms = 0; is_unused(&t->guard); ms++) {
+		const bool wait = ms < PARENT_EXIT_MS && parent_may_be_exiting(t);
+
 		if (pbft_transport_lock_socket(t))
 			return true;
-		if (ms == wait_ms)
-			break;
+		if (!wait)
+			return !pbft_transport_is_shareable(t) && is_idle(t);
 		usleep(1000);
 	}
 	return false;
@@ -106,11 +155,8 @@ static bool claim(struct pbft_transport *t)
 
 static bool prepare_client(struct pbft_client *c)
 {
-	struct callback *orphans;
+	struct callback *orphans = reallocarray(c->orphans, c->owed + 1, sizeof(*orphans));
 
-	if (!c->sub.enabled)
-		return false;
-	orphans = reallocarray(c->orphans, c->owed + 1, sizeof(*orphans));
 	c->orphans = orphans ?: c->orphans;
 	return orphans;
 }
@@ -119,7 +165,7 @@ static bool may_reopen(struct pbft_transport *t)
 {
 	struct pbft_client *c;
 
-	if (t->calling)
+	if (t->calling || !pbft_transport_is_shareable(t))
 		return false;
 	list_for_each_entry(c, &t->clients, entry)
 		if (!prepare_client(c))

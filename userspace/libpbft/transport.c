@@ -562,7 +562,7 @@ int pbft_transport_fd(const struct pbft_transport *t)
 	if (!t)
 		return -EINVAL;
 	/* A child must not add its parent's socket to an epoll set. */
-	if (pbft_transport_is_forked(t))
+	if (pbft_transport_is_forked(t) && pbft_transport_is_shareable(t))
 		pbft_transport_claim((struct pbft_transport *)t);
 	return t->fd;
 }

@@ -136,6 +136,8 @@ void pbft_transport_track_epoch(struct pbft_transport *t, u64 now);
 /* fork.c */
 int pbft_fork_guard_init(struct fork_guard *g);
 void pbft_fork_guard_free(struct fork_guard *g);
+/* Can a child of fork() get sessions of its own for all clients? */
+bool pbft_transport_is_shareable(const struct pbft_transport *t);
 /* Mark this process as the owner of the socket. Return false if another process is. */
 bool pbft_transport_lock_socket(const struct pbft_transport *t);
 /*

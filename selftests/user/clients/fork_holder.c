@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The cases of fork-holder.sh: a program holds a lock, a lease and a watch, and forks. The argument
- * names a case. It is built like a user's program.
+ * The cases of fork-holder.sh: a program holds a lock, a lease and a watch, and forks. The arguments
+ * are a case and a client id. It is built like a user's program.
  */
 #include <assert.h>
 #include <errno.h>
@@ -9,13 +9,17 @@
 #include <pbft/cluster.h>
 #include <pbft/key.h>
 #include <pbft/mvcc.h>
+#include <stdatomic.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #define LONG	(120 * 1000000000ull)
@@ -27,6 +31,8 @@ static struct pbft_mvcc_lock *lock;
 static const char *name;
 static int lock_error, watch_error, lease_error, queued_error = 1, events, created;
 static int64_t token;
+static bool forks_at_event;
+static atomic_bool *waiting;	/* shared by parent and child */
 static ino_t forbidden;		/* in a child, the parent's socket */
 
 static ino_t inode_of(int fd)
@@ -50,14 +56,45 @@ int recvmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags, st
 	return syscall(SYS_recvmmsg, fd, messages, count, flags, wait);
 }
 
+/* This replaces the function with which libpbft waits for a parent to exit. */
+int usleep(useconds_t us)
+{
+	if (waiting)
+		*waiting = true;
+	return nanosleep(&(struct timespec){ 0, us * 1000L }, NULL);
+}
+
 static void lock_changed(void *arg, int err, int64_t new_token)
 {
 	lock_error = err;
 	token = new_token;
 }
 
+static void queued_done(void *arg, int err, struct pbft_mvcc_response *res)
+{
+	queued_error = err;
+	pbft_mvcc_response_free(res);
+}
+
+/* Fork in a callback. The child gives up its copy of the lock, and returns into the library. */
+static void fork_and_unlock(void)
+{
+	const ino_t socket = inode_of(pbft_client_fd(client));
+	int status;
+
+	forks_at_event = false;
+	if (fork()) {
+		assert(wait(&status) > 0 && !status);
+		return;
+	}
+	forbidden = socket;
+	assert(pbft_mvcc_lock_close(lock, LONG, queued_done, NULL) == -ESTALE);
+}
+
 static void watch_changed(void *arg, int err, const struct pbft_mvcc_update *u)
 {
+	if (forks_at_event && u->n_events)
+		fork_and_unlock();
 	watch_error = err;
 	created |= u->created;
 	events += u->n_events;
@@ -66,12 +103,6 @@ static void watch_changed(void *arg, int err, const struct pbft_mvcc_update *u)
 static void renewed(void *arg, int err, uint64_t until)
 {
 	lease_error = err;
-}
-
-static void queued_done(void *arg, int err, struct pbft_mvcc_response *res)
-{
-	queued_error = err;
-	pbft_mvcc_response_free(res);
 }
 
 static void turn(void)
@@ -135,6 +166,20 @@ static void child_unlocks(void)
 	request(PBFT_MVCC_RANGE, 0);
 }
 
+static void child_is_refused(void)
+{
+	const struct pbft_mvcc_request rq = { .type = PBFT_MVCC_PUT, .key = pbft_slice_of(name) };
+	struct pbft_mvcc_response *res;
+
+	assert(pbft_mvcc_call(mvcc, &rq, LONG, &res) == -ESTALE);
+	assert(pbft_mvcc_lock_close(lock, LONG, queued_done, NULL) == -ESTALE);
+}
+
+static void child_looks(void)
+{
+	assert(pbft_client_fd(client) >= 0);
+}
+
 static void child_closes(void)
 {
 	pbft_mvcc_close(mvcc);
@@ -169,25 +214,78 @@ static void daemonize(void)
 	close(running[1]);
 }
 
+/* The same without setsid(). The parent is busy until its child has begun to wait for it. */
+static void detach(void)
+{
+	waiting = mmap(NULL, sizeof(*waiting), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	assert(waiting != MAP_FAILED);
+	if (!fork())
+		return;
+	while (!*waiting && !waitpid(-1, NULL, WNOHANG))
+		;
+	_exit(0);
+}
+
+static void fork_in_callback(void)
+{
+	forks_at_event = true;
+	while (forks_at_event)
+		turn();
+	if (forbidden) {
+		request(PBFT_MVCC_RANGE, 0);
+		exit(0);
+	}
+}
+
+/* The parent has nothing outstanding, and leaves the client to its child. */
+static void delegate(void)
+{
+	int status;
+
+	in_child(child_looks);
+	request(PBFT_MVCC_PUT, 0);
+	if (!fork()) {
+		request(PBFT_MVCC_PUT, 0);
+		assert(request(PBFT_MVCC_RANGE, 0)->kvs[0].version == 2);
+		exit(0);
+	}
+	assert(wait(&status) > 0 && !status);
+}
+
+static void hold_and_fork(const char *action)
+{
+	hold();
+	if (!strcmp(action, "daemonizes"))
+		daemonize();
+	else if (!strcmp(action, "detaches"))
+		detach();
+	else if (!strcmp(action, "returns"))
+		fork_in_callback();
+	else
+		in_child(!strcmp(action, "polls") ? child_polls : !strcmp(action, "puts") ? child_puts :
+			 !strcmp(action, "unlocks") ? child_unlocks :
+			 !strcmp(action, "refused") ? child_is_refused : child_closes);
+	check_holder(!strcmp(action, "puts"));
+}
+
 int main(int argc, char **argv)
 {
 	struct pbft_cluster *cluster;
+	char why[512], path[64], both[64];
 	uint8_t key[32];
-	char why[512];
 
-	name = argv[1];
+	snprintf(both, sizeof(both), "%s-%s", argv[1], argv[2]);
+	name = both;
+	snprintf(path, sizeof(path), "keys/client-%s.key", argv[2]);
 	assert(!pbft_cluster_open(&cluster, "cluster.conf", why, sizeof(why)));
-	assert(!pbft_key_load("keys/client-101.key", false, key, why, sizeof(why)));
-	assert(!pbft_client_open(&client, cluster, 101, key) && !pbft_mvcc_open(&mvcc, client));
+	assert(!pbft_key_load(path, false, key, why, sizeof(why)));
+	assert(!pbft_client_open(&client, cluster, atoi(argv[2]), key) && !pbft_mvcc_open(&mvcc, client));
 	/* A new client has queued its HELLO. */
 	in_child(child_closes);
-	hold();
-	if (!strcmp(name, "daemonizes"))
-		daemonize();
+	if (!strcmp(argv[1], "delegates"))
+		delegate();
 	else
-		in_child(!strcmp(name, "polls") ? child_polls : !strcmp(name, "puts") ? child_puts :
-			 !strcmp(name, "unlocks") ? child_unlocks : child_closes);
-	check_holder(!strcmp(name, "puts"));
+		hold_and_fork(argv[1]);
 	puts("holds");
 	return 0;
 }

@@ -11,7 +11,7 @@
  * hold, go as separate operations in a packed READ.
  */
 #include "core/base/packed.h"
-#include "priv.h"
+#include "watch.h"
 
 #define HEAD		2	/* bytes of MVCC_MAGIC and the opcode */
 #define PACKED_MAX	(16 * 1024)
@@ -58,7 +58,7 @@ static void notice_fork(struct pbft_mvcc *m)
 	struct pbft_transport *transport = m->client->transport;
 	struct op *op, *next;
 
-	if (pbft_transport_is_forked(transport))
+	if (!pbft_transport_is_ours(transport))
 		pbft_transport_claim(transport);
 	if (m->generation == transport->generation)
 		return;
@@ -72,7 +72,8 @@ static void notice_fork(struct pbft_mvcc *m)
 bool mvcc_task_is_inherited(const struct mvcc_task *t)
 {
 	notice_fork(t->m);
-	return t->generation != t->m->generation;
+	/* Inside a callback, or with a key that cannot be shared, a child has no session of its own. */
+	return t->generation != t->m->generation || !pbft_transport_is_ours(t->m->client->transport);
 }
 
 static struct list_head *queue_of(const struct mvcc_task *t, enum mvcc_mode way)
@@ -92,6 +93,12 @@ static void fail_inherited(struct pbft_mvcc *m)
 	}
 }
 
+/* The task that plans the watches stays after the last of them. */
+static bool is_work(const struct mvcc_task *t)
+{
+	return t->timer != mvcc_watches_plan;
+}
+
 void mvcc_task_start(struct mvcc_task *t, struct pbft_mvcc *m,
 		     void (*timer)(struct mvcc_task *t, u64 now))
 {
@@ -99,6 +106,7 @@ void mvcc_task_start(struct mvcc_task *t, struct pbft_mvcc *m,
 	*t = (struct mvcc_task){ .m = m, .generation = m->generation, .at = U64_MAX, .timer = timer };
 	INIT_LIST_HEAD(&t->ops);
 	list_add_tail(&t->node, &m->tasks);
+	m->client->tasks += is_work(t);
 }
 
 void mvcc_task_set_timer(struct mvcc_task *t, u64 at)
@@ -125,6 +133,8 @@ void mvcc_task_end(struct mvcc_task *t)
 {
 	mvcc_task_cancel(t);
 	list_del(&t->node);
+	if (is_work(t))
+		t->m->client->tasks--;
 }
 
 /*
