@@ -140,7 +140,7 @@ static int set_cluster(struct pbft_control *c, struct pbft_cluster *wanted)
 	pbft_cluster_inherit(wanted, c->u->cluster);
 	if (f)
 		pbft_cluster_print(f, wanted);
-	if (!f || fclose(f))
+	if (!f || fclose(f) || !text)
 		rc = refuse(c, -ENOMEM, "out of memory");
 	else
 		rc = pbft_cluster_open_text(&checked, "the configuration", text, c->err, sizeof(c->err)) ?:

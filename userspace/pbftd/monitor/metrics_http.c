@@ -25,7 +25,8 @@ static void page(struct pbft_metrics *m, struct pbft_connection *c, bool open_me
 	FILE *f = open_memstream(&text, &len);
 	bool good = f && pbft_metrics_print(f, m->task->d, m->started, open_metrics);
 
-	if (f && !fclose(f) && good)
+	/* If the last allocation fails, fclose() succeeds and leaves no text. */
+	if (f && !fclose(f) && text && good)
 		pbft_http_answer(&m->server, c, PBFT_HTTP_OK, open_metrics ?
 				 OPEN_METRICS "; version=1.0.0; charset=utf-8" : PBFT_HTTP_TEXT, text);
 	else

@@ -160,7 +160,7 @@ static int make_text(struct genconf *g)
 		fprintf(f, "%s\n", g->set.v[i]);
 	if (!rc)
 		rc = print_nodes(g, f);
-	if (fclose(f) && !rc)
+	if ((fclose(f) || !g->text) && !rc)
 		rc = failed(g->cmd, "out of memory");
 	if (rc)
 		return rc;

@@ -182,7 +182,7 @@ static int make_cluster(struct init *in)
 	f = open_memstream(&text, &len);
 	if (f)
 		print_cluster(in, f, id);
-	if (!f || fclose(f)) {
+	if (!f || fclose(f) || !text) {
 		rc = failed(in->cmd, "out of memory");
 	} else if (parse_new_cluster(in->cmd, &c, text, &in->set, in->n)) {
 		rc = EXIT_FAILED;
