@@ -126,6 +126,24 @@ static void undo_lifted_role(void)
 	ok(status == PBFT_ST_OK && safe_seq > 4, "the batch after the one that lifts it allows them");
 }
 
+/* A replica that refused the bootstrap would execute the later batches without members and roles. */
+static void bootstrap_with_later_file(void)
+{
+	static struct pbft_cluster later;
+
+	later = *first_file();
+	later.change++;
+	start("later");
+	st->opts.file = &later;
+	make_bootstrap(first_file(), 0x3);
+	batch(1, 100, false);
+	ok(answered == 1 && status == PBFT_ST_APP_ERROR && !st->met_damage,
+	   "a replica with a later cluster file refuses a bootstrap without a quorum, as the others do");
+	make_bootstrap(first_file(), 0xf);
+	batch(2, 100, false);
+	ok(answered == 1 && st->met_damage, "it does not answer the valid bootstrap, and needs a state");
+}
+
 static void relay_cannot_read(void)
 {
 	struct pbft_result res;
@@ -186,6 +204,7 @@ int main(void)
 	ok(!all_changed && !may_keep, "the refused read of a revoked client is not cached");
 	ok(safe_seq == 18, "no capacity for LOGGED replies is reported right after a revocation");
 	undo_lifted_role();
+	bootstrap_with_later_file();
 	pbft_app_destroy(app);
 	pbft_store_close(st);
 	relay_cannot_read();

@@ -157,7 +157,14 @@ int pbft_apply_is_members_op(struct pbft_store *st, const void *op, u32 len)
 
 	if (!pbft_is_members_op(op, len))
 		return 0;
-	if (st->members.now || !pbft_store_is_kv(st))
+	if (st->members.now)
+		return 1;
+	/* The operation lacks the file's text. Refusing it would diverge, so fetch a later state. */
+	ret = pbft_members_bootstraps_earlier(st->opts.file, op, len);
+	if (ret)
+		return ret < 0 ? no_memory(st) :
+		       pbft_store_damaged(st, "it lacks the members, and the log begins with an earlier cluster file than this machine has");
+	if (!pbft_store_is_kv(st))
 		return 1;
 	ret = pbft_members_bootstraps(st->opts.file, op, len);
 	return ret < 0 ? no_memory(st) : ret;

@@ -184,6 +184,9 @@ struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file);
  */
 int pbft_members_bootstraps(const struct pbft_cluster *file, const struct pbft_members_op *op,
 			    u32 len);
+/* The same, but for another file of this epoch, which a change has since replaced by @file. */
+int pbft_members_bootstraps_earlier(const struct pbft_cluster *file,
+				    const struct pbft_members_op *op, u32 len);
 /*
  * Execute the membership operation @op, and return the length of @result, or -ENOMEM. Results are
  * part of the state and must be the same in all releases, so they carry no error message. A client

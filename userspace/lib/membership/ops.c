@@ -35,8 +35,9 @@ struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file)
 	return pbft_cert_new(pbft_cert_id(file, PBFT_CERT_BOOTSTRAP), NULL, &d, "");
 }
 
-int pbft_members_bootstraps(const struct pbft_cluster *file, const struct pbft_members_op *op,
-			    u32 len)
+/* Is @op a bootstrap by the voters of @file, of that file if @of_file is set, and else of another? */
+static int is_bootstrap(const struct pbft_cluster *file, const struct pbft_members_op *op, u32 len,
+			bool of_file)
 {
 	const struct pbft_cert *cert;
 	struct pbft_cert *ours;
@@ -55,7 +56,19 @@ int pbft_members_bootstraps(const struct pbft_cluster *file, const struct pbft_m
 		return -ENOMEM;
 	same = !memcmp(ours->digest, cert->digest, sizeof(ours->digest));
 	free(ours);
-	return same;
+	return same == of_file;
+}
+
+int pbft_members_bootstraps(const struct pbft_cluster *file, const struct pbft_members_op *op,
+			    u32 len)
+{
+	return is_bootstrap(file, op, len, true);
+}
+
+int pbft_members_bootstraps_earlier(const struct pbft_cluster *file,
+				    const struct pbft_members_op *op, u32 len)
+{
+	return file && file->change ? is_bootstrap(file, op, len, false) : 0;
 }
 
 static int bootstrap(struct pbft_members *m, const struct pbft_cluster *file,
