@@ -443,6 +443,8 @@ def main() -> int:
         if options.delay:
             enter_namespace(options.client, options.seed)
     print(f"# seed {options.seed}", flush=True)
+    # By default, this signal would leave the cluster running.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     with ExitStack() as stack:
         soak = Soak(stack, options)
         try:
