@@ -62,5 +62,10 @@ int pbft_store_unmap_pages(struct pbft_store *st, struct pbft_mapping *map);
 int pbft_store_rewrite(struct pbft_store *st);
 /* Evict the database from the page cache where possible, so that later reads hit the disk. */
 void pbft_store_drop_cache(struct pbft_store *st);
+/*
+ * Turn the kernel's read-ahead off if this process has read more from disks than the whole file, since
+ * it has started or last dropped the cache. Return true if this call has done so.
+ */
+bool pbft_store_limit_read_ahead(struct pbft_store *st);
 
 #endif /* PBFT_STORE_OFFLINE_H */

@@ -4,9 +4,14 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "store/offline.h"
+
+/* What a process may read besides its database, such as its journal and its own code. */
+#define OTHER_READS	(1ULL << 30)
 
 bool pbft_store_in_use(const char *dir)
 {
@@ -61,6 +66,31 @@ int pbft_store_unmap_pages(struct pbft_store *st, struct pbft_mapping *map)
 	return 0;
 }
 
+static u64 bytes_read(void)
+{
+	struct rusage usage;
+
+	return getrusage(RUSAGE_SELF, &usage) ? 0 : usage.ru_inblock * 512ULL;
+}
+
+/*
+ * For a page that is not cached, the kernel reads dozens of its neighbours too. That fills a cold
+ * cache quickly. But in a cache that is too small, they evict the pages in use.
+ */
+bool pbft_store_limit_read_ahead(struct pbft_store *st)
+{
+	struct pbft_mapping map = { 0 };
+	struct stat sb;
+	int fd;
+
+	if (st->no_read_ahead || mdb_env_get_fd(st->env, &fd) || fstat(fd, &sb) ||
+	    bytes_read() <= st->read_before + sb.st_size + OTHER_READS)
+		return false;
+	st->no_read_ahead = true;
+	find_mapping(st, &map);
+	return map.from && !madvise((void *)map.from, map.to - map.from, MADV_RANDOM);
+}
+
 /* Mapped pages cannot be evicted, so they are unmapped first. Dirty pages stay in the cache. */
 void pbft_store_drop_cache(struct pbft_store *st)
 {
@@ -71,4 +101,7 @@ void pbft_store_drop_cache(struct pbft_store *st)
 	madvise((void *)map.from, map.to - map.from, MADV_DONTNEED);
 	if (!mdb_env_get_fd(st->env, &fd))
 		posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+	madvise((void *)map.from, map.to - map.from, MADV_NORMAL);
+	st->no_read_ahead = false;
+	st->read_before = bytes_read();
 }
