@@ -81,7 +81,7 @@ static void retire(struct pbft_client *c, const struct audit_record *r, u64 now)
 	if (r->agreed.class != AUDIT_POLL || pbft_agreed_is_quiet(&r->agreed))
 		return;
 	for_each_replica(i, r->awaited)
-		if (c->peers[i].seen_at > r->at)
+		if (c->audit.standing[i].answered_at > r->at)
 			pbft_standing_incomparable(c, i, RUN_POLLS, now);
 }
 
@@ -133,6 +133,8 @@ static void note(struct pbft_client *c, struct audit_record *r, u32 replica, enu
 	struct standing *s = &c->audit.standing[replica];
 	const u64 bit = BIT_ULL(replica);
 
+	if (verdict != VERDICT_NONE)
+		s->answered_at = now;
 	if (verdict == VERDICT_EQUAL) {
 		s->compared += !((r->equal | r->blamed) & bit);
 		r->equal |= bit;

@@ -18,6 +18,7 @@ struct incomparable_run {
 struct standing {
 	u8 public_key[32];	/* the counts follow the replica when its id changes */
 	u64 compared, wrong;
+	u64 answered_at;	/* when it last sent a result, as opposed to a refusal */
 	u64 wrong_told_at, incomparable_told_at;
 	struct incomparable_run run[RUN_KINDS];
 };

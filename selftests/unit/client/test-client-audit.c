@@ -414,6 +414,22 @@ static void test_hiding(enum hiding how, const char *what)
 	finish();
 }
 
+/* While a replica fetches a state, it refuses every READ, and it is so busy that it loses some. */
+static void test_fetching(void)
+{
+	start(true);
+	for (u32 i = 0; i < 200; i++) {
+		const struct operation o = mvcc_op(MVCC_OP_EVENTS);
+
+		agree(o, ANSWER(LONG, .seq = 10));
+		if (i % 3)
+			reply(LIAR, o, ANSWER("", .status = PBFT_ST_ORDER));
+		fake_now += NSEC_PER_SEC;
+	}
+	ok(!standing(LIAR).incomparable && !told, "a replica that refuses some polls and loses the others is not reported");
+	finish();
+}
+
 static void test_majority(void)
 {
 	struct operation o;
@@ -473,6 +489,7 @@ int main(void)
 	test_hiding(TOO_LATE, "always lies too late is reported");
 	test_hiding(NO_EVENTS, "never answers a watch is reported");
 	test_hiding(DEAD, "is dead is not");
+	test_fetching();
 	test_majority();
 	test_interface();
 	return done_testing();
