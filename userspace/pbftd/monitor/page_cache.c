@@ -2,7 +2,7 @@
 /* Notices that the page cache does not hold the database, and makes a miss cheaper then. */
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
-#include "pbftd/daemon.h"
+#include "pbftd/loop/task.h"
 #include "store/offline.h"
 
 static int begin(struct pbft_task *t)
