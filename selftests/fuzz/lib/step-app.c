@@ -91,6 +91,7 @@ static void fill_results(struct step_run *r, struct pbft_result *res, u32 count)
 		res[i].len = b >> 6 == 3 ? sizeof(zeros) : b >> 3;
 		res[i].data = zeros;
 		res[i].cost = b & 4 ? b * b : 0;
+		res[i].rest = (struct pbft_rest){ .share = b % 16 == 13 ? b >> 6 : 0, .us = b * b };
 	}
 }
 

@@ -95,7 +95,7 @@ static void apply(void *arg, const struct pbft_log_head *head,
 		  struct pbft_batch *batch, bool tentative)
 {
 	u32 count = batch ? pbft_batch_count(batch) : 0, i;
-	struct pbft_result results[PBFT_BATCH_MAX];
+	struct pbft_result results[PBFT_BATCH_MAX] = { 0 };
 	struct pbft_replica **r = arg;
 
 	for (i = 0; i < count; i++) {
