@@ -94,7 +94,9 @@ static void test_burst_under_load(void)
 {
 	start_under_load();
 	commit(1);
+	ok(pbft_batch_in_flight(p.core), "a batch is in flight until it commits");
 	commit(2);
+	ok(!pbft_batch_in_flight(p.core), "none is after the last commit");
 	pbft_burst_begin(p.core);
 	requests(6, 8);
 	ok(!p.sent[PBFT_PRE_PREPARE] && batches_at_end() == 1 && !pbft_burst_waits(p.core),

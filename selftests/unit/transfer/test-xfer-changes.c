@@ -222,9 +222,20 @@ static void test_wiped(void)
 	pbft_store_close(wiped);
 }
 
+static u32 usable_patches(void)
+{
+	u32 count = 0;
+
+	for (u32 page = 0; page < PBFT_TREE_SPACE_PAGES; page++)
+		count += pbft_patch_base(st, page, &src->tree.page[page]) != PBFT_PATCH_NONE;
+	return count;
+}
+
 /* The changes for one checkpoint are almost complete when the peers move on. */
 static void test_overtaken(void)
 {
+	u32 patched;
+
 	move_on();
 	connect_to(src, st);
 	for (u32 i = 0; i < 3; i++) {
@@ -248,7 +259,10 @@ static void test_overtaken(void)
 	while (stats()->pages_patched < 100 && step())
 		;
 	pbft_xfer_stop(peers[0].x);
+	patched = usable_patches();
 	test_fill_large(st, 5000, 6000, SIZE, 102);
+	checkpoint(st);
+	ok(usable_patches() < patched, "a page that is written loses its patch");
 	ok(!installed_seq && st->head.seq > src->head.seq && arrives(),
 	   "changes are not applied to a page that was written meanwhile: %s", st->err);
 	ok(!stats()->pages_damaged && stats()->pages < 900, "only such pages are fetched");
