@@ -14,7 +14,7 @@ coverage:
 ifdef COVERAGE
 coverage-replays := wire frag step
 coverage-own := selftests/coverage/replay.c
-coverage-progs := pbft-sim pbft-scenario $(COVERAGE_UNITS) $(coverage-replays:%=cover-%)
+coverage-progs := pbft-sim pbft-sim-excuses pbft-scenario $(COVERAGE_UNITS) $(coverage-replays:%=cover-%)
 progs += $(coverage-replays:%=cover-%)
 $(foreach t,$(coverage-replays),$(eval cover-$(t)-src = $(coverage-own) $$(call fuzz-src,$(t))) \
 	$(eval cover-$(t)-lib = -fsanitize=address $$(fuzz-$(t)-lib) $(internal)))

@@ -75,6 +75,7 @@ def run_all(seeds):
     for unit in units():
         test([f"{bin_}/{unit}"], unit)
     test([f"{bin_}/pbft-scenario", "selftests/scenarios"], "pbft-scenario")
+    test([f"{bin_}/pbft-sim-excuses", "share"], "pbft-sim-excuses")
     for n in SIZES:
         test([f"{bin_}/pbft-sim", "--start", "1", "--seeds", str(seeds),
               "--replicas", str(n), "--jobs", str(os.cpu_count())],

@@ -20,6 +20,7 @@ struct load {
 	u32 cost;		/* of a request, in microseconds */
 	u64 think;		/* the pause after a result */
 	u64 cheap;		/* the first so many requests of each id take 1 us */
+	u64 limited;		/* the first so many requests of each id have a share of 5 percent */
 	bool neglected;		/* the primary never gets the requests of the first id */
 
 	u64 sent[PBFT_KEY_USERS], done[PBFT_KEY_USERS];
@@ -150,6 +151,7 @@ static void execute(struct replica *r)
 			const u32 cost = it->t <= l->cheap ? 1 : l->cost;
 
 			results[i].cost = cost - cost / 50 * (r - replicas);
+			results[i].rest = (struct pbft_rest){ .share = it->t <= l->limited, .us = 19 * cost };
 			time += results[i].cost * US;
 		}
 		if (!r->busy_until && time > STEP / 2) {
@@ -265,10 +267,23 @@ static void test_limits(void)
 	stall_at = 0;
 }
 
+static void test_share(void)
+{
+	struct load l = heavy(1, 8, 2000);
+
+	l.limited = U64_MAX;
+	run(light, l, 2000);
+	ok(!view && loads[1].total && heavy_percent(2000) <= 6, "a key keeps to its share");
+	l.limited = 5;
+	run(light, l, 2000);
+	ok(!view && heavy_percent(2000) >= 80, "a key that loses its share gets all the time again");
+}
+
 int main(void)
 {
 	test_expensive();
 	test_limits();
+	test_share();
 	diag("replicas with one thread");
 	one_thread = true;
 	test_expensive();
