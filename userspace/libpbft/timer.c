@@ -501,5 +501,6 @@ void pbft_client_pump(struct pbft_client *c, u64 now)
 		c->last_sent_t = max(c->last_sent_t, s->t);
 		c->flight += slot_bytes(c, s);
 		pbft_client_transmit(c, s, now);
+		pbft_send_pace_pump(c, now);
 	}
 }
