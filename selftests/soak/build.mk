@@ -10,7 +10,7 @@ soak-progs = $(addprefix $(B)/bin/,pbftctl pbftd pbft-etcd heap.so wan-link)
 SOAK_MB ?= 1000
 
 .PHONY: soak soak-kernel
-## soak: restarts and lost disks under Kubernetes' load, with SOAK_MB=1000 DELAY_MS=0 (18 minutes)
+## soak: restarts and lost disks under Kubernetes' load, with SOAK_MB=1000 DELAY_MS=0 (10 minutes)
 soak:
 	scripts/deps.sh build etcd archives
 	$(MAKE) -s -j$(shell nproc) $(soak-progs)
