@@ -20,6 +20,16 @@ counts() { has "$1" "^pbft_peer_evidence_total{peer=\"2\",kind=\"$2\"} [1-9]"; }
 write_until_counted() { kv put key value && counts "$@"; }
 spares_others() { has "$1" ^pbft_peer_evidence && ! grep '^pbft_peer_evidence.*peer="[^2].* [1-9]' "$T/page"; }
 
+# A replica drops the votes that come after its batch has committed, and the liar may always be the
+# slowest. So let replica 0 hear only the liar for one write.
+counts_vote()
+{
+	for from in 1 3; do in_ns $from ip route add blackhole "$(address 0)/32" || return; done
+	kv put key value
+	for from in 1 3; do in_ns $from ip route flush type blackhole; done
+	counts 0 vote
+}
+
 # Let the daemon of replica 3 miss more than a window of writes, so that it fetches their pages.
 fetches_forged_page()
 {
@@ -35,7 +45,7 @@ make_conf 4 CheckpointInterval=4 Window=8
 start_liar votes,pages
 start_cluster k k x k
 check "a kernel replica is ready" wait_until has 0 '^pbft_ready 1'
-check "it counts contradictory votes" wait_until write_until_counted 0 vote
+check "it counts contradictory votes" wait_until counts_vote
 check "it does not count them as wrong checkpoints" has 0 'peer="2",kind="checkpoint"} 0'
 check "its daemon counts forged pages" wait_until fetches_forged_page
 
