@@ -125,13 +125,16 @@ kill -KILL "-$(cat via.b)"
 check "a lost connection ends it" ends 1 'b: the \(connection is lost\|machine has ended\)'
 check "and that machine cleans up too" within 120 nothing_left
 
+: >arguments
 begin $four
-set -- "$disk"/*
+within 120 grep -q -e '--ops 1000000000' arguments || bail "the clients do not start"
+set -- "$disk"/*/bench.1
+set -- "${1%/*}"
 kill -KILL "${1##*.}"
 check "a machine whose agent is killed is named" ends 1 'has not confirmed the removal'
 check "and still has its replicas" kill -0 "$(cat "$1/kernel.pid")"
 mkdir "$disk/pbft-compare.mine"
-check "--clean finds them" exits 0 'a: removed' compare --via ./via --clean a
+check "--clean finds them and its clients" exits 0 'a: removed' compare --via ./via --clean a
 check "and spares other directories" rmdir "$disk/pbft-compare.mine"
 check "and leaves nothing" nothing_left
 

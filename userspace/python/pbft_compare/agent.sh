@@ -117,7 +117,8 @@ benches()
 	local i started=() status=0
 
 	for ((i = 1; i <= $#; i++)); do
-		eval "${!i}" >"bench.$i" &
+		eval "exec ${!i}" >"bench.$i" &
+		echo $! >"bench.$i.pid"
 		started+=($!)
 	done
 	for i in "${started[@]}"; do wait "$i" || status=$?; done
@@ -137,7 +138,7 @@ daemon()
 	reply 1 "the $1 replica has ended with status $?: $(tail -n 3 "$1.log")"
 }
 
-# remove DIRECTORY: end the replicas of an agent, and remove its directory
+# remove DIRECTORY: end the replicas and clients of an agent, and remove its directory
 remove()
 {
 	local name=compare-${1##*.} file pid status=0
