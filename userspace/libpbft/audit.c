@@ -16,10 +16,12 @@
 #define RECORDS_MIN	16
 #define RECORDS_MAX	8192
 #define DOCTOR_WAIT	(200 * NSEC_PER_MSEC)
+#define GOLDEN_RATIO	0x9e3779b97f4a7c15ull
 
 struct audit_record {
 	u64 session, t;		/* as in the messages; @t is 0 in an unused record */
 	u64 at;
+	u64 subject;		/* see subject_of() */
 	/* Bitmaps of replicas. */
 	u64 awaited;		/* they were asked, and have not answered */
 	u64 equal, wrong;
@@ -75,14 +77,18 @@ void pbft_audit_free(struct pbft_client *c)
 	free(c->audit.standing);
 }
 
-/* A replica that answers other operations, but leaves a poll with events unanswered, withholds them. */
+/* A replica without a result for a read withholds it, if it has answered another operation after @since. */
+static void withheld(struct pbft_client *c, const struct audit_record *r, u32 replica, u64 since, u64 now)
+{
+	if (c->audit.standing[replica].answered_at > since && !pbft_agreed_is_quiet(&r->agreed))
+		pbft_standing_incomparable(c, replica, run_of(r->agreed.class), now);
+}
+
 static void retire(struct pbft_client *c, const struct audit_record *r, u64 now)
 {
-	if (r->agreed.class != AUDIT_POLL || pbft_agreed_is_quiet(&r->agreed))
-		return;
-	for_each_replica(i, r->awaited)
-		if (c->audit.standing[i].answered_at > r->at)
-			pbft_standing_incomparable(c, i, RUN_POLLS, now);
+	if (r->agreed.class != AUDIT_ORDERED)
+		for_each_replica(i, r->awaited)
+			withheld(c, r, i, r->at, now);
 }
 
 static struct audit_record *make_room(struct pbft_client *c, struct audit_table *table, u64 t, u64 now)
@@ -125,15 +131,75 @@ static void blame(struct pbft_client *c, struct audit_record *r, u64 now)
 	}
 }
 
-/* Each operation counts at most once as compared, and once as wrong, for a replica. */
-static void note(struct pbft_client *c, struct audit_record *r, u32 replica, enum verdict verdict,
-		 u64 now)
+/*
+ * Return the number that operations share in a narrow run. For reads that is a hash of their bytes.
+ * Writes seldom recur. But a correct replica's results are undone only when the view changes, so the
+ * writes of one view form a run, which no comparable reply ends.
+ */
+static u64 subject_of(const struct pbft_client *c, const struct pbft_request *m)
 {
-	const enum run_kind kind = run_of(r->agreed.class);
+	const u32 len = le32_to_cpu(m->op_len);
+	u64 hash = len, word;
+	u32 at = 0;
+
+	if (m->hdr.type != PBFT_READ)
+		return c->view;
+	for (; at + sizeof(word) <= len; at += sizeof(word)) {
+		memcpy(&word, m->op + at, sizeof(word));
+		hash = (hash ^ hash >> 32 ^ word) * GOLDEN_RATIO;
+	}
+	for (word = 1; at < len; at++)
+		word = word << 8 | m->op[at];
+	return (hash ^ hash >> 32 ^ word) * GOLDEN_RATIO;
+}
+
+static void incomparable(struct pbft_client *c, const struct audit_record *r, u32 replica, u64 batch,
+			 u64 now)
+{
+	struct difference d = { .agreed = r->agreed.seq, .named = batch };
+
+	memcpy(&d.result, &r->agreed.digest, sizeof(d.result));
+	pbft_standing_incomparable(c, replica, run_of(r->agreed.class), now);
+	if (r->agreed.class == AUDIT_ORDERED)
+		pbft_standing_differs(c, replica, r->subject, NULL, now);
+	else if (r->agreed.class == AUDIT_READ && !r->agreed.packed)
+		pbft_standing_differs(c, replica, r->subject, &d, now);
+}
+
+/* After a restart or a repair, a correct replica refuses reads until the log has grown by a window. */
+static void refused(struct pbft_client *c, const struct audit_record *r, u32 replica, u64 now)
+{
+	struct incomparable_run *run = &c->audit.standing[replica].run[run_of(r->agreed.class)];
+
+	run->refused_at = run->refused_at ?: r->agreed.seq;
+	if (r->agreed.seq > run->refused_at + 2 * c->cluster->cfg.l)
+		withheld(c, r, replica, run->last_at, now);
+}
+
+static void end_runs(struct pbft_client *c, const struct audit_record *r, u32 replica, u64 now)
+{
+	struct standing *s = &c->audit.standing[replica];
+	struct incomparable_run *run = &s->run[run_of(r->agreed.class)];
+
+	run->refused_at = 0;
+	/* To agree that nothing has happened says nothing of a replica's events. */
+	if (run->count && !pbft_agreed_is_quiet(&r->agreed))
+		run->count = 0;
+	if (s->narrow_at && r->agreed.class == AUDIT_READ)
+		pbft_standing_compared(c, replica, r->subject, now);
+}
+
+/*
+ * Note the verdict on a reply that names @batch. Each operation counts at most once as compared, and
+ * once as wrong, for a replica.
+ */
+static void note(struct pbft_client *c, struct audit_record *r, u32 replica, enum verdict verdict,
+		 u64 batch, u64 now)
+{
 	struct standing *s = &c->audit.standing[replica];
 	const u64 bit = BIT_ULL(replica);
 
-	if (verdict != VERDICT_NONE)
+	if (verdict != VERDICT_NONE && verdict != VERDICT_REFUSED)
 		s->answered_at = now;
 	if (verdict == VERDICT_EQUAL) {
 		s->compared += !((r->equal | r->blamed) & bit);
@@ -141,12 +207,12 @@ static void note(struct pbft_client *c, struct audit_record *r, u32 replica, enu
 	} else if (verdict == VERDICT_WRONG) {
 		r->wrong |= bit;
 	} else if (verdict == VERDICT_INCOMPARABLE && r->awaited & bit) {
-		pbft_standing_incomparable(c, replica, kind, now);
+		incomparable(c, r, replica, batch, now);
+	} else if (verdict == VERDICT_REFUSED && r->awaited & bit) {
+		refused(c, r, replica, now);
 	}
-	/* To agree that nothing has happened says nothing of a replica's events. */
-	if (s->run[kind].count && (verdict == VERDICT_EQUAL || verdict == VERDICT_WRONG) &&
-	    !pbft_agreed_is_quiet(&r->agreed))
-		s->run[kind].count = 0;
+	if (verdict == VERDICT_EQUAL || verdict == VERDICT_WRONG)
+		end_runs(c, r, replica, now);
 	r->awaited &= ~bit;
 }
 
@@ -169,6 +235,7 @@ void pbft_audit_agreed(struct pbft_client *c, struct slot *s, u64 who, const str
 		r->session = c->session;
 		r->t = t;
 		r->at = now;
+		r->subject = subject_of(c, m);
 		r->awaited = read ? s->asked : all_replicas(c);
 		r->equal = 0;
 		r->wrong = 0;
@@ -177,7 +244,8 @@ void pbft_audit_agreed(struct pbft_client *c, struct slot *s, u64 who, const str
 	pbft_agreed_init(&r->agreed, &c->voters, s, who, body);
 	for (u32 i = 0; i < c->n; i++)
 		if (s->votes[i].given)
-			note(c, r, i, who & BIT_ULL(i) ? VERDICT_EQUAL : compare_vote(r, s, &s->votes[i]), now);
+			note(c, r, i, who & BIT_ULL(i) ? VERDICT_EQUAL : compare_vote(r, s, &s->votes[i]),
+			     s->votes[i].seq, now);
 	if (unlikely(s->retracted.given) && compare_vote(r, s, &s->retracted) == VERDICT_WRONG)
 		r->wrong |= BIT_ULL(s->retracted_by);
 	blame(c, r, now);
@@ -228,7 +296,7 @@ bool pbft_audit_skims(struct pbft_client *c, const struct pbft_reply *m, u32 sen
 	/* An equal reply may decide whether another is blamed, and then has to be authentic. */
 	if (!is_same(&r->agreed, m) || !is_established(&c->voters, r->equal))
 		return false;
-	note(c, r, sender, VERDICT_EQUAL, now);
+	note(c, r, sender, VERDICT_EQUAL, le64_to_cpu(m->hdr.seq), now);
 	return true;
 }
 
@@ -253,7 +321,7 @@ void pbft_audit_late(struct pbft_client *c, const struct pbft_reply *m, u32 send
 			r->wrong |= BIT_ULL(sender);
 	}
 	note(c, r, sender, r->wrong & BIT_ULL(sender) ? VERDICT_WRONG :
-			   pbft_agreed_compare(&r->agreed, &v, bytes), now);
+			   pbft_agreed_compare(&r->agreed, &v, bytes), v.seq, now);
 	blame(c, r, now);
 }
 

@@ -219,7 +219,7 @@ static enum verdict compare_status(const struct agreed *a, const struct vote *v,
 enum verdict pbft_agreed_compare(const struct agreed *a, const struct vote *v, const u8 *bytes)
 {
 	if (!pbft_status_executed(v->status))
-		return VERDICT_NONE;
+		return a->class == AUDIT_ORDERED ? VERDICT_NONE : VERDICT_REFUSED;
 	if (v->status == a->status && pbft_digest_eq(&v->digest, &a->digest))
 		return VERDICT_EQUAL;
 	if (a->class == AUDIT_ORDERED)

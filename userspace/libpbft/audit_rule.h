@@ -38,7 +38,8 @@ struct agreed {
 };
 
 enum verdict {
-	VERDICT_NONE,		/* the reply has no result, or nothing can be learned from it */
+	VERDICT_NONE,		/* nothing can be learned from the reply */
+	VERDICT_REFUSED,	/* it answers a read without a result */
 	VERDICT_EQUAL,
 	VERDICT_WRONG,
 	VERDICT_INCOMPARABLE,	/* it differs, as that of a correct replica might */

@@ -9,6 +9,8 @@
 #define TELL_INTERVAL	(60 * NSEC_PER_SEC)
 /* A run is reported once it has this many replies, and has lasted for TimeoutMax. */
 #define RUN_MIN		32
+/* A pause counts for at most this part of TimeoutMax, so two brief episodes make no long run. */
+#define PAUSE_PART	4
 
 _Static_assert(PBFT_MACHINE_MAX >= PBFT_HOST_MAX, "a host name must fit");
 
@@ -77,30 +79,93 @@ void pbft_standing_wrong(struct pbft_client *c, u32 replica, u64 now)
 	tell(c, replica, finding);
 }
 
-static bool is_endless(const struct pbft_client *c, const struct incomparable_run *run, u64 now)
+static bool is_current(const struct pbft_client *c, const struct incomparable_run *run, u64 now)
 {
-	return run->count >= RUN_MIN && run->last_at - run->first_at >= c->cluster->cfg.t_max &&
-	       still_counts(c, run->last_at, now);
+	return run->count && still_counts(c, run->last_at, now);
 }
 
-void pbft_standing_incomparable(struct pbft_client *c, u32 replica, enum run_kind kind, u64 now)
+static bool is_endless(const struct pbft_client *c, const struct incomparable_run *run, u64 now)
 {
-	static const char *const operations[RUN_KINDS] = { "writes", "reads", "watches" };
+	return run->count >= RUN_MIN && run->lasted >= c->cluster->cfg.t_max && is_current(c, run, now);
+}
+
+static void extend(struct pbft_client *c, u32 replica, struct incomparable_run *run,
+		   const char *operations, u64 now)
+{
 	struct standing *s = &c->audit.standing[replica];
-	struct incomparable_run *run = &s->run[kind];
 	char finding[256];
 
-	if (!run->count)
-		run->first_at = now;
+	run->lasted = run->count ? run->lasted + min(now - run->last_at, c->cluster->cfg.t_max / PAUSE_PART) : 0;
 	run->count += run->count < U32_MAX;
 	run->last_at = now;
 	if (!is_endless(c, run, now) || !is_news(c, &s->incomparable_told_at, now))
 		return;
 	snprintf(finding, sizeof(finding),
 		 "cannot be checked: for %llu s, none of its replies to %u %s could be compared with the others'; it lags all the time, or it hides",
-		 (unsigned long long)((now - run->first_at) / NSEC_PER_SEC), run->count,
-		 operations[kind]);
+		 (unsigned long long)(run->lasted / NSEC_PER_SEC), run->count, operations);
 	tell(c, replica, finding);
+}
+
+void pbft_standing_incomparable(struct pbft_client *c, u32 replica, enum run_kind kind, u64 now)
+{
+	static const char *const operations[RUN_KINDS] = { "writes", "reads", "watches" };
+
+	extend(c, replica, &c->audit.standing[replica].run[kind], operations[kind], now);
+}
+
+static struct narrow_run *find_narrow(struct pbft_client *c, struct standing *s, u64 subject, u64 now)
+{
+	for (struct narrow_run *n = s->narrow; n < s->narrow + NARROW_RUNS; n++)
+		if (n->subject == subject && is_current(c, &n->run, now))
+			return n;
+	return NULL;
+}
+
+/* A new run displaces none, or a replica could end its runs by differing in other operations. */
+static struct narrow_run *begin_narrow(struct pbft_client *c, struct standing *s, u64 subject, u64 now)
+{
+	for (struct narrow_run *n = s->narrow; n < s->narrow + NARROW_RUNS; n++) {
+		if (!is_current(c, &n->run, now)) {
+			*n = (struct narrow_run){ .subject = subject };
+			return n;
+		}
+	}
+	return NULL;
+}
+
+/* Has the result changed since @before, and has each side reached the batch that the other named then? */
+static bool lag_explains(const struct difference *before, const struct difference *d)
+{
+	return d->result != before->result && d->named >= before->agreed && d->agreed >= before->named;
+}
+
+void pbft_standing_differs(struct pbft_client *c, u32 replica, u64 subject, const struct difference *d,
+			   u64 now)
+{
+	struct standing *s = &c->audit.standing[replica];
+	struct narrow_run *n = find_narrow(c, s, subject, now) ?: begin_narrow(c, s, subject, now);
+
+	if (!n)
+		return;
+	if (d && now - n->sampled_at >= c->cluster->cfg.t_base) {
+		if (lag_explains(&n->sample, d))
+			n->run.count = 0;
+		n->sample = *d;
+		n->sampled_at = now;
+	}
+	s->narrow_at = now;
+	extend(c, replica, &n->run, "particular operations", now);
+}
+
+void pbft_standing_compared(struct pbft_client *c, u32 replica, u64 subject, u64 now)
+{
+	struct standing *s = &c->audit.standing[replica];
+	struct narrow_run *n = find_narrow(c, s, subject, now);
+
+	if (n)
+		n->run.count = 0;
+	if (!still_counts(c, s->narrow_at, now))
+		s->narrow_at = 0;
 }
 
 void pbft_client_on_suspicion(struct pbft_client *c, pbft_suspicion_fn fn, void *arg)
@@ -126,6 +191,8 @@ int pbft_client_standing(const struct pbft_client *c, u32 replica, struct pbft_s
 	all.wrong = s->wrong;
 	for (u32 kind = 0; kind < RUN_KINDS; kind++)
 		all.incomparable |= is_endless(c, &s->run[kind], now_ns());
+	for (u32 i = 0; i < NARROW_RUNS; i++)
+		all.incomparable |= is_endless(c, &s->narrow[i].run, now_ns());
 	machine_of(c, replica, all.machine);
 	memset(standing, 0, size);
 	memcpy(standing, &all, min(size, sizeof(all)));

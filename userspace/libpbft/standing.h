@@ -12,8 +12,26 @@ enum run_kind { RUN_ORDERED, RUN_READS, RUN_POLLS, RUN_KINDS };
 /* The consecutive replies of a replica that have been neither equal nor provably wrong. */
 struct incomparable_run {
 	u32 count;
-	u64 first_at, last_at;
+	u64 last_at;
+	u64 lasted;		/* the time from the first to the last, less most of each long pause */
+	u64 refused_at;		/* the agreed batch at the replica's first refusal; 0: none */
 };
+
+/* How a reply has differed. */
+struct difference {
+	u64 result;		/* the beginning of the agreed digest */
+	u64 agreed, named;	/* the others' batch, and the replica's */
+};
+
+/* The run of one particular read, or of the writes of one view. */
+struct narrow_run {
+	struct incomparable_run run;
+	u64 subject;
+	struct difference sample;
+	u64 sampled_at;
+};
+
+#define NARROW_RUNS	8
 
 struct standing {
 	u8 public_key[32];	/* the counts follow the replica when its id changes */
@@ -21,6 +39,9 @@ struct standing {
 	u64 answered_at;	/* when it last sent a result, as opposed to a refusal */
 	u64 wrong_told_at, incomparable_told_at;
 	struct incomparable_run run[RUN_KINDS];
+	/* It could also be truthful about all keys but one. */
+	struct narrow_run narrow[NARROW_RUNS];
+	u64 narrow_at;		/* when the last of those was extended; 0: there is none */
 };
 
 static inline enum run_kind run_of(enum audit_class class)
@@ -34,5 +55,10 @@ void pbft_standing_follow(struct pbft_client *c);
 void pbft_standing_wrong(struct pbft_client *c, u32 replica, u64 now);
 /* Count a reply of @replica that should have been comparable, and was not. */
 void pbft_standing_incomparable(struct pbft_client *c, u32 replica, enum run_kind kind, u64 now);
+/* Count a differing reply in the narrow run of @subject too. @d is NULL for a write. */
+void pbft_standing_differs(struct pbft_client *c, u32 replica, u64 subject, const struct difference *d,
+			   u64 now);
+/* End the narrow run of @subject, if there is one. */
+void pbft_standing_compared(struct pbft_client *c, u32 replica, u64 subject, u64 now);
 
 #endif /* PBFT_LIBPBFT_STANDING_H */

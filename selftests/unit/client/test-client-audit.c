@@ -53,6 +53,7 @@ static void start(bool read_only)
 {
 	fake_init(&fk, false, PBFT_MAC_DEFAULT);
 	fk.cluster.cfg.read_only = read_only;
+	fk.cluster.cfg.l = 128;
 	fk.cluster.cfg.t_base = NSEC_PER_SEC;
 	fk.cluster.cfg.t_max = 60 * NSEC_PER_SEC;
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
@@ -430,6 +431,75 @@ static void test_fetching(void)
 	finish();
 }
 
+enum selective {
+	QUIET_KEY, BUSY_KEY, FUTURE_KEY, SOME_WRITES, REFUSES_READS, IGNORES_READS,
+	LAGS_AT_TIMES, ONE_BEHIND, ONE_AHEAD, RESTARTED, VIEW_CHANGES,
+};
+
+/* The batch that replica 3 names for its differing value, when the others name @seq. */
+static u64 excuse(enum selective how, u64 seq)
+{
+	if (how == QUIET_KEY || how == ONE_AHEAD)
+		return seq + 1;
+	return how == FUTURE_KEY ? seq + 1000 : how == ONE_BEHIND ? seq - 1 : 1;
+}
+
+/* One round, in which replica 3 is truthful in a write, and mostly in the read of another key too. */
+static void select_victim(enum selective how, u32 round)
+{
+	const bool writes = how == SOME_WRITES || how == VIEW_CHANGES;
+	const bool refuses = how == REFUSES_READS || how == RESTARTED;
+	const char value[] = { 'a' + (how == QUIET_KEY ? 0 : round % 26), 0 };
+	const struct answer truth = {
+		value, .view = how == VIEW_CHANGES ? round / 10 : 0,
+		.seq = 10 + round * (how == RESTARTED ? 1 : 20),
+	};
+	struct operation o = write_op();
+
+	agree(o, truth);
+	reply(LIAR, o, truth);
+	if (!refuses && how != IGNORES_READS) {
+		o = read_op("the other key", 13);
+		agree(o, truth);
+		reply(LIAR, o, truth);
+	}
+	fake_now += NSEC_PER_SEC;
+	o = writes ? write_op() : read_op("the first key", 13);
+	agree(o, truth);
+	if (refuses)
+		reply(LIAR, o, ANSWER("", .status = PBFT_ST_ORDER));
+	else if (how == LAGS_AT_TIMES && round % 30 == 29)
+		reply(LIAR, o, truth);
+	else if (how != IGNORES_READS)
+		reply(LIAR, o, ANSWER("B", .flags = PBFT_REPLY_TENTATIVE, .seq = excuse(how, truth.seq)));
+}
+
+static void test_selective(enum selective how, bool reported, const char *what)
+{
+	start(true);
+	for (u32 round = 0; round < 100; round++)
+		select_victim(how, round);
+	ok(!standing(LIAR).wrong && standing(LIAR).incomparable == reported && told == reported,
+	   "a replica that %s", what);
+	finish();
+}
+
+static void test_episodes(void)
+{
+	start(true);
+	for (u32 episode = 0; episode < 3; episode++) {
+		for (u32 i = 0; i < 40; i++) {
+			const struct operation o = read_op("k", 1);
+
+			agree(o, ANSWER("a", .seq = 10));
+			reply(LIAR, o, ANSWER("b", .seq = 1));
+		}
+		fake_now += 50 * NSEC_PER_SEC;
+	}
+	ok(!standing(LIAR).incomparable && !told, "a replica that lags in three brief episodes is not reported");
+	finish();
+}
+
 static void test_majority(void)
 {
 	struct operation o;
@@ -490,6 +560,18 @@ int main(void)
 	test_hiding(NO_EVENTS, "never answers a watch is reported");
 	test_hiding(DEAD, "is dead is not");
 	test_fetching();
+	test_selective(QUIET_KEY, true, "differs only about one key, which does not change, is reported");
+	test_selective(BUSY_KEY, true, "names an old batch only for one key is reported");
+	test_selective(FUTURE_KEY, true, "names a future batch only for one key is reported");
+	test_selective(SOME_WRITES, true, "keeps naming undone batches within one view is reported");
+	test_selective(REFUSES_READS, true, "answers writes and refuses all reads is reported");
+	test_selective(IGNORES_READS, true, "answers writes and no read is reported");
+	test_selective(LAGS_AT_TIMES, false, "has the key's value now and then is not");
+	test_selective(ONE_BEHIND, false, "is always one batch behind for a changing key is not");
+	test_selective(ONE_AHEAD, false, "is always one batch ahead for a changing key is not");
+	test_selective(RESTARTED, false, "refuses reads for a window of batches is not");
+	test_selective(VIEW_CHANGES, false, "has results undone at each change of the view is not");
+	test_episodes();
 	test_majority();
 	test_interface();
 	return done_testing();

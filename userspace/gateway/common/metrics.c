@@ -62,7 +62,7 @@ static void add_standings(struct buf *out, const struct pbft_client *client)
 	static const struct { const char *name, *help; } metrics[] = {
 		{ "compared_replies_total", "Replies of the replica that could be compared with the others'." },
 		{ "wrong_replies_total", "Replies that prove the replica faulty." },
-		{ "incomparable", "1 while the replica's replies differ, but can never be compared." },
+		{ "incomparable", "1 while the replica's replies are withheld or cannot be compared." },
 	};
 	struct pbft_standing s;
 

@@ -264,7 +264,7 @@ struct pbft_standing {
 	uint64_t compared;		/* replies that could be compared */
 	/* Those that no correct replica can have sent. One proves that the replica is faulty. */
 	uint64_t wrong;
-	/* For TimeoutMax and more, its replies have differed in a way that lag could explain. */
+	/* For TimeoutMax and more, it has withheld its replies, or they have differed as if it lagged. */
 	bool incomparable;
 	char machine[PBFT_MACHINE_MAX + 1];	/* its host name or address in the cluster file */
 };

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 class Standing:
     """The counts of one replica's replies, since the client was opened.
 
-    One wrong reply proves that the replica is faulty. `incomparable` is true if its replies have
-    long differed from the others' in a way that lag could explain.
+    One wrong reply proves that the replica is faulty. `incomparable` is true if it has long
+    withheld its replies, or they have differed from the others' in a way that lag could explain.
     """
     replica: int
     machine: str
