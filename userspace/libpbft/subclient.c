@@ -127,10 +127,7 @@ int pbft_subclient_begin(struct pbft_client *c)
 	struct pbft_transport *t = c->transport;
 
 	c->sender = c->id;
-	c->sub = (struct subclient){
-		.enabled =
-			pbft_has_subclients(c->id) && !pbft_cluster_uses_subclient_ids(t->cluster),
-	};
+	c->sub = (struct subclient){ .enabled = pbft_cluster_is_shareable(t->cluster, c->id) };
 	if (!c->sub.enabled)
 		return 0;
 	if (!t->machine) {

@@ -23,4 +23,7 @@ check "it keeps them if a callback forks, and the child unlocks" holds returns
 check "a child makes calls while its parent waits" holds delegates
 check "it does so with a key that cannot be shared" holds delegates $unshared
 check "with such a key it is refused if its parent holds a lock" holds refused $unshared
+check "so is a Python child, and only then" env PBFT_CLUSTER=cluster.conf PBFT_KEY=keys/client-$unshared.key \
+	PYTHONPATH="$USER_TEST/userspace/python" LD_LIBRARY_PATH="$bin/../lib" \
+	timeout 300 python3 -B -W ignore "$USER_TEST/selftests/user/clients/fork_clients.py" unshared_key
 done_testing

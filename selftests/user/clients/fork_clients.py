@@ -137,6 +137,19 @@ def asyncio_child_closes():
     assert client._session.fileno() in watched
 
 
+def unshared_key():
+    """A child takes the key's only session, but not from a parent that needs it."""
+    client, (started, start) = pbft.Client(timeout=120), os.pipe()
+    early = start_child(lambda: (os.read(started, 1), client.put("a", "early")))
+    with client.lock("job", ttl=600) as lock:
+        os.write(start, b".")
+        assert early() == "Replaced"
+        assert in_child(lambda: client.put("a", "late")) == "Replaced"
+        client.put("a", "parent")
+        assert lock.held
+    assert in_child(lambda: client.get("a")) == "b'parent'"
+
+
 def open_client():
     """Children use the parent's open client at the same time, on connections of their own."""
     lib, cluster, client = ctypes.CDLL("libpbft.so.0"), ctypes.c_void_p(), ctypes.c_void_p()

@@ -61,6 +61,8 @@ int pbft_cluster_client_id(const struct pbft_cluster *cluster, const uint8_t pub
 			   uint32_t *id);
 /* Look up the client that is called @name. Return 0, -ENOENT, or -ENOTUNIQ if there are several. */
 int pbft_cluster_client_named(const struct pbft_cluster *cluster, const char *name, uint32_t *id);
+/* Return 1 if several clients can use the key of client @id at the same time, and otherwise 0. */
+int pbft_cluster_is_shareable(const struct pbft_cluster *cluster, uint32_t id);
 
 /*
  * Check that @private_key was not pasted into the cluster file as a PublicKey by mistake. Return 0,

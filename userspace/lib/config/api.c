@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "core/base/quorum.h"
+#include "core/base/subclient.h"
 #include "cluster.h"
 
 /* Pass @c to the caller if @ret, the result of loading it, is 0. Otherwise free it. */
@@ -88,6 +89,11 @@ int pbft_cluster_client_id(const struct pbft_cluster *cluster, const u8 public_k
 		return -ENOENT;
 	*id = node->id;
 	return 0;
+}
+
+int pbft_cluster_is_shareable(const struct pbft_cluster *cluster, u32 id)
+{
+	return cluster && pbft_has_subclients(id) && !pbft_cluster_uses_subclient_ids(cluster);
 }
 
 int pbft_cluster_client_named(const struct pbft_cluster *cluster, const char *name, u32 *id)

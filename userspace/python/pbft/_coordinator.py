@@ -23,6 +23,7 @@ from . import _structs as c
 from . import mvcc
 from ._bytes import Data
 from ._library import NEVER, library, nanoseconds
+from ._sole_session import SoleSession
 from .errors import (Canceled, Compacted, ConfigurationError, Denied, Error, LeaseNotFound,
                      LockLost, Refused, Replaced, Timeout, UnexpectedAnswer)
 
@@ -104,6 +105,7 @@ class Subscription:
         owner = self.owner
         owner.check(owner.call(function, byref(self.handle), owner.live(), *arguments, self.number))
         owner.subscriptions[self.number] = self
+        owner.guard_session()
 
     @property
     def lasts(self) -> bool:
@@ -131,6 +133,7 @@ class Subscription:
 
     def close(self) -> None:
         self.owner.call(self.close_function, self.detach())
+        self.owner.guard_session()
 
     def disown(self) -> None:
         """Mark the copy in a child of fork() as closed."""
@@ -233,6 +236,7 @@ class LockState(Subscription):
     def close(self) -> None:
         """Start to release the lock, without waiting for the cluster's answer."""
         self.owner.call("lock_close", self.detach(), 0, self.owner.done, None)
+        self.owner.guard_session()
 
     def release(self, timeout: float) -> Steps[None]:
         """Release the lock. A timeout is not an error, because the lock then expires anyway."""
@@ -246,14 +250,15 @@ class LockState(Subscription):
 class Coordinator:
     """Wraps a struct pbft_mvcc of libpbft, and dispatches its callbacks."""
 
-    def __init__(self, client: c_void_p, explain: Callable[[int], Error]) -> None:
+    def __init__(self, client: c_void_p, explain: Callable[[int], Error],
+                 sole: Optional[SoleSession]) -> None:
         self._functions = {}
         for name, (result, arguments) in _FUNCTIONS.items():
             if not hasattr(library(), f"pbft_mvcc_{name}"):
                 raise ConfigurationError("libpbft is too old for the service mvcc: upgrade it")
             function = self._functions[name] = getattr(library(), f"pbft_mvcc_{name}")
             function.restype, function.argtypes = result, arguments
-        self._explain = explain
+        self._explain, self._sole = explain, sole
         self.pid = os.getpid()
         self._pending: dict[int, Callable[[int, Any], None]] = {}
         self.subscriptions: dict[int, Subscription] = {}
@@ -290,7 +295,14 @@ class Coordinator:
         return int(self.call("deadline", self._handle))
 
     def poll(self) -> int:
-        return int(self.call("poll", self._handle, 0))
+        result = int(self.call("poll", self._handle, 0))
+        self.guard_session()
+        return result
+
+    def guard_session(self) -> None:
+        """Keep children from a sole session while leases are renewed, and until their release."""
+        if self._sole and self.pid == os.getpid():
+            self._sole.need(self.renews or (self._sole.needed and bool(self._pending)))
 
     @property
     def renews(self) -> bool:
@@ -305,6 +317,7 @@ class Coordinator:
         self.poll()
         handle, self._handle = self._handle, c_void_p()
         self.call("close", handle)
+        self.guard_session()
 
     def disown(self, intact: bool) -> None:
         """Fail everything in a child of fork(), without releasing the parent's locks."""

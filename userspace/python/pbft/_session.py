@@ -15,6 +15,7 @@ from typing import Callable, Optional, Protocol, Union
 from ._bytes import LONG_OPERATION, OPERATION_MAX, printable
 from ._coordinator import INHERITED, Coordinator
 from ._library import DONE, StandingStruct, library, nanoseconds
+from ._sole_session import SoleSession
 from .errors import Canceled, ConfigurationError, Denied, Error, Refused, Replaced, Timeout
 from .standing import Standing
 
@@ -132,6 +133,7 @@ class Session:
         if err:
             raise ConfigurationError(f"{cluster}: {lib.pbft_client_strerror(err).decode()}")
         self.id: int = number.value
+        self._sole = None if lib.pbft_cluster_is_shareable(self._cluster, number) else SoleSession()
 
     def close(self) -> None:
         """Close the session. Outstanding requests complete with Canceled before this returns."""
@@ -150,7 +152,7 @@ class Session:
     def mvcc(self) -> Coordinator:
         """Return the client of the service mvcc, which is opened on first use."""
         self.own()
-        self._mvcc = self._mvcc or Coordinator(self._client, self._error)
+        self._mvcc = self._mvcc or Coordinator(self._client, self._error, self._sole)
         return self._mvcc
 
     @property
@@ -184,6 +186,8 @@ class Session:
         if self.closed:
             raise Canceled("the client is closed")
         if not self._client:
+            if self._sole:
+                self._sole.check_free()
             err = self._lib.pbft_client_open(ctypes.byref(self._client), self._cluster, self.id,
                                              self._private)
             if err:
