@@ -102,4 +102,12 @@ wait "$pid"
 start 3 --metrics "$port"
 wait "$pid"
 check "pbftd reports a metrics port that is in use" grep -q "cannot listen on 127.0.0.1:$port" log.3
+
+url=http://127.0.0.1:$((port + 1))
+LD_PRELOAD=$bin/lacking-host.so NO_TEXT=no-text start 3 --metrics $((port + 1))
+within 120 status_is 200 "$url/metrics" || bail "replica 3 serves no metrics"
+touch no-text
+check "without memory for the page, the daemon answers 503" status_is 503 "$url/metrics"
+rm no-text
+check "and serves the next page" status_is 200 "$url/metrics"
 done_testing

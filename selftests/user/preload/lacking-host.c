@@ -9,6 +9,7 @@
  * named quota.NAME is in the directory $QUOTA, writes to NAME fail with EDQUOT. Punching a hole
  * removes those files.
  * While the file $BROKEN_DISK exists, fdatasync() of $SLOW_FILE fails.
+ * While the file $NO_TEXT exists, the last allocation of a memory stream fails.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -17,6 +18,7 @@
 #include <limits.h>
 #include <openssl/evp.h>
 #include <pwd.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -135,4 +137,29 @@ int fallocate(int fd, int mode, off_t at, off_t len)
 		globfree(&found);
 	}
 	return REAL(fallocate)(fd, mode, at, len);
+}
+
+static __thread FILE *memory_stream;
+static __thread char **memory_text;
+
+FILE *open_memstream(char **text, size_t *len)
+{
+	memory_text = text;
+	memory_stream = REAL(open_memstream)(text, len);
+	return memory_stream;
+}
+
+int fclose(FILE *f)
+{
+	const bool fails = f == memory_stream && getenv("NO_TEXT") && !access(getenv("NO_TEXT"), F_OK);
+	int ret;
+
+	if (f == memory_stream)
+		memory_stream = NULL;
+	ret = REAL(fclose)(f);
+	if (fails) {
+		free(*memory_text);
+		*memory_text = NULL;
+	}
+	return ret;
 }
