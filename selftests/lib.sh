@@ -219,6 +219,24 @@ address()
 	fi
 }
 
+# cut_off FROM TO...: drop all packets from one replica to the others
+cut_off()
+{
+	from=$1
+	shift
+	for to; do
+		in_ns "$from" ip route add blackhole "$(address "$to")/32" || return 1
+	done
+}
+
+# heal: undo cut_off among four replicas
+heal()
+{
+	for from in 0 1 2 3; do
+		in_ns $from ip route flush type blackhole
+	done
+}
+
 # endpoint I [PORT]: print replica I's address and port, as in a cluster file
 endpoint()
 {

@@ -20,13 +20,13 @@ counts() { has "$1" "^pbft_peer_evidence_total{peer=\"2\",kind=\"$2\"} [1-9]"; }
 write_until_counted() { kv put key value && counts "$@"; }
 spares_others() { has "$1" ^pbft_peer_evidence && ! grep '^pbft_peer_evidence.*peer="[^2].* [1-9]' "$T/page"; }
 
-# A replica drops the votes that come after its batch has committed, and the liar may always be the
-# slowest. So let replica 0 hear only the liar for one write.
+# A replica drops the votes that come after its batch has committed, and the faulty replica may
+# always be the slowest. So let replica 0 hear only that one for one write.
 counts_vote()
 {
-	for from in 1 3; do in_ns $from ip route add blackhole "$(address 0)/32" || return; done
+	cut_off 1 0 && cut_off 3 0 || return
 	kv put key value
-	for from in 1 3; do in_ns $from ip route flush type blackhole; done
+	heal
 	counts 0 vote
 }
 

@@ -82,16 +82,6 @@ other_file()
 	names "$1" "$2"
 }
 
-# cut_off FROM TO...: drop all packets from replica FROM to the replicas TO
-cut_off()
-{
-	from=$1
-	shift
-	for to; do
-		in_ns "$from" ip route add blackhole "$(address "$to")/32"
-	done
-}
-
 need busybox
 need_module
 need_disks 100

@@ -11,23 +11,6 @@ make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=500ms
 start_cluster k k k k
 
-# cut_off FROM TO...: drop all packets from one replica to the others
-cut_off()
-{
-	from=$1
-	shift
-	for to; do
-		in_ns "$from" ip route add blackhole "$(address "$to")/32" || return 1
-	done
-}
-
-heal()
-{
-	for from in 0 1 2 3; do
-		in_ns $from ip route flush type blackhole
-	done
-}
-
 # others PRIMARY: print the ids of the backups
 others()
 {
