@@ -234,8 +234,6 @@ static u32 usable_patches(void)
 /* The changes for one checkpoint are almost complete when the peers move on. */
 static void test_overtaken(void)
 {
-	u32 patched;
-
 	move_on();
 	connect_to(src, st);
 	for (u32 i = 0; i < 3; i++) {
@@ -250,9 +248,16 @@ static void test_overtaken(void)
 	}
 	ok(!installed_seq && arrives() && stats()->pages <= 4,
 	   "the changes for several checkpoints add up");
+}
 
-	test_fill_large(src, 0, 300, SIZE, 100);
-	test_fill_large(src, 0, 300, SIZE, 101);
+/* The receiver executes a batch of its own between two rounds, and may take a checkpoint too. */
+static void test_written_meanwhile(bool takes_checkpoint)
+{
+	const u32 version = 100 + 3 * takes_checkpoint;
+	u32 patched;
+
+	test_fill_large(src, 0, 300, SIZE, version);
+	test_fill_large(src, 0, 300, SIZE, version + 1);
 	checkpoint(src);
 	connect_to(src, st);
 	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
@@ -260,9 +265,11 @@ static void test_overtaken(void)
 		;
 	pbft_xfer_stop(peers[0].x);
 	patched = usable_patches();
-	test_fill_large(st, 5000, 6000, SIZE, 102);
-	checkpoint(st);
-	ok(usable_patches() < patched, "a page that is written loses its patch");
+	test_fill_large(st, 5000, 6000, SIZE, version + 2);
+	if (takes_checkpoint) {
+		checkpoint(st);
+		ok(usable_patches() < patched, "a page that is written loses its patch");
+	}
 	ok(!installed_seq && st->head.seq > src->head.seq && arrives(),
 	   "changes are not applied to a page that was written meanwhile: %s", st->err);
 	ok(!stats()->pages_damaged && stats()->pages < 900, "only such pages are fetched");
@@ -405,6 +412,8 @@ int main(void)
 	test_damage();
 	test_wiped();
 	test_overtaken();
+	test_written_meanwhile(false);
+	test_written_meanwhile(true);
 	test_log();
 	network_end();
 	pbft_store_close(src);
