@@ -15,8 +15,11 @@ for r in 0 1 2 3; do LD_PRELOAD=$bin/lacking-host.so SLOW_DISK=hang.$r start $r 
 for r in 0 1 2 3; do within 120 grep -q 'cluster version is now' log.$r || bail "replica $r is not up"; done
 puts 20 && caught_up
 
-touch hang.0 hang.1
+# A primary that hangs one checkpoint earlier than a quorum would be replaced.
+touch hang.1
 hung_at=$(fresh 1 last_exec)
+within 120 at_least 0 checkpoint $((hung_at / 8 * 8)) || bail "the primary takes no checkpoint"
+touch hang.0
 puts 40 &
 check "two databases that hang fill the window, and the primary still answers" within 120 has_full_window
 # pbftctl compact asks with this file. The daemon looks for it once a second.
