@@ -328,7 +328,11 @@ class Soak:
                             ", ".join(f"{name} {size / MB:+.1f}" for name, size in growth.items()))
 
     def check_naming(self) -> None:
-        with socket.create_connection(self.cluster.endpoint.rsplit(":", 1), PATIENCE) as gateway:
+        host, port = self.cluster.endpoint.rsplit(":", 1)
+        with socket.socket() as gateway:
+            # Resolving a string would need the codec idna, which the VM lacks.
+            gateway.settimeout(PATIENCE)
+            gateway.connect((host.encode(), int(port)))
             gateway.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
             page = gateway.makefile().read()
         compared = sum(map(int, re.findall(r"(?m)^pbft_client_compared_replies\S+ (\d+)", page)))
