@@ -361,12 +361,14 @@ class Soak:
             cluster.wait_logged("link", "seed")
         cluster.start_all()
         cluster.start_gateway(counting_heap(self.heap_file("gateway")))
+        # In an emulator, the first primary may start more than Timeout after the others.
+        at_start = self.view_changes()
         cluster.spawn("load", options.client, cluster.endpoint, options.size * MB, options.rate,
                       options.seed)
         took = self.wait("the store is filled", lambda: bool(self.seconds()),
                          PATIENCE + options.size)
         print(f"# the store is filled with {options.size} MB and aged in {took:.0f} s", flush=True)
-        changes = self.view_changes()
+        changes = self.view_changes() - at_start
         self.report(not changes, f"no view change while it is filled and aged: {changes} occur")
         for i in range(4):
             self.wait(f"machine {i} votes", lambda: self.votes(i))
