@@ -21,7 +21,7 @@
 struct audit_record {
 	u64 session, t;		/* as in the messages; @t is 0 in an unused record */
 	u64 at;
-	u64 subject;		/* see subject_of() */
+	u64 subject;		/* selects the struct narrow_run in which a differing reply counts */
 	/* Bitmaps of replicas. */
 	u64 awaited;		/* they were asked, and have not answered */
 	u64 equal, wrong;
@@ -131,19 +131,17 @@ static void blame(struct pbft_client *c, struct audit_record *r, u64 now)
 	}
 }
 
-/*
- * Return the number that operations share in a narrow run. For reads that is a hash of their bytes.
- * Writes seldom recur. But a correct replica's results are undone only when the view changes, so the
- * writes of one view form a run, which no comparable reply ends.
- */
-static u64 subject_of(const struct pbft_client *c, const struct pbft_request *m)
+static bool is_single_read(const struct agreed *a)
+{
+	return a->class == AUDIT_READ && !a->packed;
+}
+
+static u64 hash_operation(const struct pbft_request *m)
 {
 	const u32 len = le32_to_cpu(m->op_len);
 	u64 hash = len, word;
 	u32 at = 0;
 
-	if (m->hdr.type != PBFT_READ)
-		return c->view;
 	for (; at + sizeof(word) <= len; at += sizeof(word)) {
 		memcpy(&word, m->op + at, sizeof(word));
 		hash = (hash ^ hash >> 32 ^ word) * GOLDEN_RATIO;
@@ -162,7 +160,7 @@ static void incomparable(struct pbft_client *c, const struct audit_record *r, u3
 	pbft_standing_incomparable(c, replica, run_of(r->agreed.class), now);
 	if (r->agreed.class == AUDIT_ORDERED)
 		pbft_standing_differs(c, replica, r->subject, NULL, now);
-	else if (r->agreed.class == AUDIT_READ && !r->agreed.packed)
+	else if (is_single_read(&r->agreed))
 		pbft_standing_differs(c, replica, r->subject, &d, now);
 }
 
@@ -185,7 +183,7 @@ static void end_runs(struct pbft_client *c, const struct audit_record *r, u32 re
 	/* To agree that nothing has happened says nothing of a replica's events. */
 	if (run->count && !pbft_agreed_is_quiet(&r->agreed))
 		run->count = 0;
-	if (s->narrow_at && r->agreed.class == AUDIT_READ)
+	if (s->narrow_at && is_single_read(&r->agreed))
 		pbft_standing_compared(c, replica, r->subject, now);
 }
 
@@ -235,13 +233,13 @@ void pbft_audit_agreed(struct pbft_client *c, struct slot *s, u64 who, const str
 		r->session = c->session;
 		r->t = t;
 		r->at = now;
-		r->subject = subject_of(c, m);
 		r->awaited = read ? s->asked : all_replicas(c);
 		r->equal = 0;
 		r->wrong = 0;
 		r->blamed = 0;
 	}
 	pbft_agreed_init(&r->agreed, &c->voters, s, who, body);
+	r->subject = is_single_read(&r->agreed) ? hash_operation(m) : c->view;
 	for (u32 i = 0; i < c->n; i++)
 		if (s->votes[i].given)
 			note(c, r, i, who & BIT_ULL(i) ? VERDICT_EQUAL : compare_vote(r, s, &s->votes[i]),
