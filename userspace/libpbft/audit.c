@@ -77,7 +77,7 @@ void pbft_audit_free(struct pbft_client *c)
 	free(c->audit.standing);
 }
 
-/* A replica without a result for a read withholds it, if it has answered another operation after @since. */
+/* Count a missing result against @replica, but only if it has answered another operation after @since. */
 static void withheld(struct pbft_client *c, const struct audit_record *r, u32 replica, u64 since, u64 now)
 {
 	if (c->audit.standing[replica].answered_at > since && !pbft_agreed_is_quiet(&r->agreed))

@@ -121,7 +121,7 @@ static struct narrow_run *find_narrow(struct pbft_client *c, struct standing *s,
 	return NULL;
 }
 
-/* A new run displaces none, or a replica could end its runs by differing in other operations. */
+/* Never evict a current run. A faulty replica could otherwise reset it by differing in other reads. */
 static struct narrow_run *begin_narrow(struct pbft_client *c, struct standing *s, u64 subject, u64 now)
 {
 	for (struct narrow_run *n = s->narrow; n < s->narrow + NARROW_RUNS; n++) {

@@ -13,7 +13,7 @@ enum run_kind { RUN_ORDERED, RUN_READS, RUN_POLLS, RUN_KINDS };
 struct incomparable_run {
 	u32 count;
 	u64 last_at;
-	u64 lasted;		/* the time from the first to the last, less most of each long pause */
+	u64 lasted;		/* the sum of the intervals between them, each of which is capped */
 	u64 refused_at;		/* the agreed batch at the replica's first refusal; 0: none */
 };
 
@@ -23,7 +23,11 @@ struct difference {
 	u64 agreed, named;	/* the others' batch, and the replica's */
 };
 
-/* The run of one particular read, or of the writes of one view. */
+/*
+ * A run that counts only the replies to one recurring read, whose hash is @subject, or to the writes
+ * of the view @subject. Only a view change undoes a correct replica's results, so no comparable reply
+ * ends the latter kind. @sample is renewed after each Timeout, to see whether lag explains the run.
+ */
 struct narrow_run {
 	struct incomparable_run run;
 	u64 subject;
@@ -39,9 +43,9 @@ struct standing {
 	u64 answered_at;	/* when it last sent a result, as opposed to a refusal */
 	u64 wrong_told_at, incomparable_told_at;
 	struct incomparable_run run[RUN_KINDS];
-	/* It could also be truthful about all keys but one. */
+	/* These notice a replica that answers correctly for all keys but one. */
 	struct narrow_run narrow[NARROW_RUNS];
-	u64 narrow_at;		/* when the last of those was extended; 0: there is none */
+	u64 narrow_at;		/* when one of them last grew; 0: none is in use */
 };
 
 static inline enum run_kind run_of(enum audit_class class)

@@ -13,7 +13,7 @@
 #include "libpbft/client_priv.h"
 #include "../tap.h"
 
-#define LIAR	3
+#define SUSPECT	3
 #define LONG	"a result that is too long for every replica to send it in full, and that has events"
 #define OTHER	"A result that is too long for every replica to send it in full, and that has events"
 
@@ -142,7 +142,7 @@ static void agree(struct operation op, struct answer a)
 {
 	const u32 before = completed;
 
-	for (u32 i = 0; i < LIAR; i++)
+	for (u32 i = 0; i < SUSPECT; i++)
 		reply(i, op, a);
 	if (completed != before + 1)
 		abort();
@@ -174,11 +174,11 @@ static void check(const char *what, bool wrong, const void *op, u32 len, struct 
 		start(true);
 		o = op ? read_op(op, len) : write_op();
 		if (!late)
-			reply(LIAR, o, other);
+			reply(SUSPECT, o, other);
 		agree(o, agreed);
 		if (late)
-			reply(LIAR, o, other);
-		ok(standing(LIAR).wrong == wrong && told == wrong && !others_wrong() &&
+			reply(SUSPECT, o, other);
+		ok(standing(SUSPECT).wrong == wrong && told == wrong && !others_wrong() &&
 		   standing(0).compared == 1, "%s is %s, %s the agreement", what,
 		   wrong ? "counted" : "no lie", late ? "after" : "before");
 		finish();
@@ -220,12 +220,12 @@ static void test_dropped(void)
 	start(true);
 	o = write_op();
 	agree(o, ANSWER("yes"));
-	reply(LIAR, o, dropped);
+	reply(SUSPECT, o, dropped);
 	o = write_op();
-	for (u32 i = 0; i < LIAR; i++)
+	for (u32 i = 0; i < SUSPECT; i++)
 		reply(i, o, dropped);
-	reply(LIAR, o, ANSWER("yes"));
-	ok(!standing(LIAR).wrong && !others_wrong(), "neither a dropped result nor a kept one is a lie");
+	reply(SUSPECT, o, ANSWER("yes"));
+	ok(!standing(SUSPECT).wrong && !others_wrong(), "neither a dropped result nor a kept one is a lie");
 	finish();
 }
 
@@ -317,17 +317,17 @@ static void test_second_thoughts(void)
 
 	start(true);
 	o = write_op();
-	reply(LIAR, o, ANSWER("no"));
-	reply(LIAR, o, ANSWER("yes"));
+	reply(SUSPECT, o, ANSWER("no"));
+	reply(SUSPECT, o, ANSWER("yes"));
 	reply(0, o, ANSWER("yes"));
 	reply(1, o, ANSWER("yes"));
-	ok(standing(LIAR).wrong == 1, "a lie counts although the truth has followed it");
+	ok(standing(SUSPECT).wrong == 1, "a lie counts although the truth has followed it");
 	o = write_op();
 	agree(o, ANSWER("yes"));
-	reply(LIAR, o, ANSWER("yes"));
-	reply(LIAR, o, ANSWER("no"));
-	reply(LIAR, o, ANSWER("no"));
-	ok(standing(LIAR).wrong == 2 && standing(LIAR).compared == 2,
+	reply(SUSPECT, o, ANSWER("yes"));
+	reply(SUSPECT, o, ANSWER("no"));
+	reply(SUSPECT, o, ANSWER("no"));
+	ok(standing(SUSPECT).wrong == 2 && standing(SUSPECT).compared == 2,
 	   "a lie after the truth counts too, and once for each operation");
 	finish();
 }
@@ -342,10 +342,10 @@ static void test_late_fragment(void)
 	start(true);
 	o = read_op("k", 1);
 	agree(o, ANSWER("a", .seq = 10));
-	len = build(msg, LIAR, o, ANSWER(forged, .len = sizeof(forged), .seq = 10)) + PBFT_MAC_LEN;
-	len = pbft_frag_build(fragment, fk.cluster.mtu, &fk.wire, LIAR, msg, len, pbft_frag_id(msg, len), 0);
-	deliver(LIAR, fragment, len, false);
-	ok(standing(LIAR).wrong == 1, "the first fragment of a late lie suffices");
+	len = build(msg, SUSPECT, o, ANSWER(forged, .len = sizeof(forged), .seq = 10)) + PBFT_MAC_LEN;
+	len = pbft_frag_build(fragment, fk.cluster.mtu, &fk.wire, SUSPECT, msg, len, pbft_frag_id(msg, len), 0);
+	deliver(SUSPECT, fragment, len, false);
+	ok(standing(SUSPECT).wrong == 1, "the first fragment of a late lie suffices");
 	finish();
 }
 
@@ -359,15 +359,15 @@ static void test_far_behind(void)
 		agree(o[i], ANSWER("a", .seq = 10));
 	}
 	for (u32 i = 0; i < ARRAY_SIZE(o); i++)
-		reply(LIAR, o[i], ANSWER(i % 3 ? "a" : "b", .seq = 10));
-	ok(standing(LIAR).compared == 3000 && standing(LIAR).wrong == 1000,
+		reply(SUSPECT, o[i], ANSWER(i % 3 ? "a" : "b", .seq = 10));
+	ok(standing(SUSPECT).compared == 3000 && standing(SUSPECT).wrong == 1000,
 	   "every lie counts, also if thousands of operations have completed since");
 	ok(told == 1 && strstr(message, "replica 3 (127.0.0.1) contradicted"), "the program is told once: %s",
 	   message);
 	fake_now += 60 * NSEC_PER_SEC;
 	o[0] = write_op();
 	agree(o[0], ANSWER("a"));
-	reply(LIAR, o[0], ANSWER("b"));
+	reply(SUSPECT, o[0], ANSWER("b"));
 	ok(told == 2 && strstr(message, "1001 of 3001"), "and again after a minute, with the count");
 	finish();
 }
@@ -382,13 +382,13 @@ static void hide(enum hiding how)
 
 	agree(o, truth);
 	if (how != DEAD)
-		reply(LIAR, o, truth);
+		reply(SUSPECT, o, truth);
 	o = how == OLD_BATCH ? read_op("k", 1) : how >= NO_EVENTS ? mvcc_op(MVCC_OP_EVENTS) : write_op();
 	agree(o, truth);
 	if (how == OLD_BATCH || how == TENTATIVE)
-		reply(LIAR, o, ANSWER("b", .flags = PBFT_REPLY_TENTATIVE, .seq = 1));
+		reply(SUSPECT, o, ANSWER("b", .flags = PBFT_REPLY_TENTATIVE, .seq = 1));
 	if (how == TOO_LATE && o.t > 20)
-		reply(LIAR, (struct operation){ o.type, o.t - 20 }, ANSWER("b"));
+		reply(SUSPECT, (struct operation){ o.type, o.t - 20 }, ANSWER("b"));
 	fake_now += NSEC_PER_SEC;
 }
 
@@ -400,17 +400,17 @@ static void test_hiding(enum hiding how, const char *what)
 	start(true);
 	for (u32 i = 0; i < 55; i++)
 		hide(how);
-	early = standing(LIAR).incomparable || told;
+	early = standing(SUSPECT).incomparable || told;
 	for (u32 i = 0; i < 40; i++)
 		hide(how);
-	ok(!early && !standing(LIAR).wrong && !standing(0).incomparable &&
-	   standing(LIAR).incomparable == (how != DEAD) && told == (how != DEAD), "a replica that %s", what);
+	ok(!early && !standing(SUSPECT).wrong && !standing(0).incomparable &&
+	   standing(SUSPECT).incomparable == (how != DEAD) && told == (how != DEAD), "a replica that %s", what);
 	if (how == OLD_BATCH) {
 		ok(strstr(message, "replica 3 (127.0.0.1) cannot be checked"), "%s", message);
 		o = read_op("k", 1);
 		agree(o, ANSWER("a"));
-		reply(LIAR, o, ANSWER("a"));
-		ok(!standing(LIAR).incomparable, "one comparable reply ends that");
+		reply(SUSPECT, o, ANSWER("a"));
+		ok(!standing(SUSPECT).incomparable, "one comparable reply ends that");
 	}
 	finish();
 }
@@ -424,10 +424,10 @@ static void test_fetching(void)
 
 		agree(o, ANSWER(LONG, .seq = 10));
 		if (i % 3)
-			reply(LIAR, o, ANSWER("", .status = PBFT_ST_ORDER));
+			reply(SUSPECT, o, ANSWER("", .status = PBFT_ST_ORDER));
 		fake_now += NSEC_PER_SEC;
 	}
-	ok(!standing(LIAR).incomparable && !told, "a replica that refuses some polls and loses the others is not reported");
+	ok(!standing(SUSPECT).incomparable && !told, "a replica that refuses some polls and loses the others is not reported");
 	finish();
 }
 
@@ -445,7 +445,7 @@ static u64 excuse(enum selective how, u64 seq)
 }
 
 /* One round, in which replica 3 is truthful in a write, and mostly in the read of another key too. */
-static void select_victim(enum selective how, u32 round)
+static void selective_round(enum selective how, u32 round)
 {
 	const bool writes = how == SOME_WRITES || how == VIEW_CHANGES;
 	const bool refuses = how == REFUSES_READS || how == RESTARTED;
@@ -457,29 +457,29 @@ static void select_victim(enum selective how, u32 round)
 	struct operation o = write_op();
 
 	agree(o, truth);
-	reply(LIAR, o, truth);
+	reply(SUSPECT, o, truth);
 	if (!refuses && how != IGNORES_READS) {
 		o = read_op("the other key", 13);
 		agree(o, truth);
-		reply(LIAR, o, truth);
+		reply(SUSPECT, o, truth);
 	}
 	fake_now += NSEC_PER_SEC;
 	o = writes ? write_op() : read_op("the first key", 13);
 	agree(o, truth);
 	if (refuses)
-		reply(LIAR, o, ANSWER("", .status = PBFT_ST_ORDER));
+		reply(SUSPECT, o, ANSWER("", .status = PBFT_ST_ORDER));
 	else if (how == LAGS_AT_TIMES && round % 30 == 29)
-		reply(LIAR, o, truth);
+		reply(SUSPECT, o, truth);
 	else if (how != IGNORES_READS)
-		reply(LIAR, o, ANSWER("B", .flags = PBFT_REPLY_TENTATIVE, .seq = excuse(how, truth.seq)));
+		reply(SUSPECT, o, ANSWER("B", .flags = PBFT_REPLY_TENTATIVE, .seq = excuse(how, truth.seq)));
 }
 
 static void test_selective(enum selective how, bool reported, const char *what)
 {
 	start(true);
 	for (u32 round = 0; round < 100; round++)
-		select_victim(how, round);
-	ok(!standing(LIAR).wrong && standing(LIAR).incomparable == reported && told == reported,
+		selective_round(how, round);
+	ok(!standing(SUSPECT).wrong && standing(SUSPECT).incomparable == reported && told == reported,
 	   "a replica that %s", what);
 	finish();
 }
@@ -492,11 +492,11 @@ static void test_episodes(void)
 			const struct operation o = read_op("k", 1);
 
 			agree(o, ANSWER("a", .seq = 10));
-			reply(LIAR, o, ANSWER("b", .seq = 1));
+			reply(SUSPECT, o, ANSWER("b", .seq = 1));
 		}
 		fake_now += 50 * NSEC_PER_SEC;
 	}
-	ok(!standing(LIAR).incomparable && !told, "a replica that lags in three brief episodes is not reported");
+	ok(!standing(SUSPECT).incomparable && !told, "a replica that lags in three brief episodes is not reported");
 	finish();
 }
 
@@ -508,11 +508,11 @@ static void test_majority(void)
 	o = write_op();
 	reply(0, o, ANSWER("yes"));
 	reply(1, o, ANSWER("yes"));
-	reply(LIAR, o, ANSWER("no"));
+	reply(SUSPECT, o, ANSWER("no"));
 	reply(2, o, ANSWER("yes", .bad_mac = true));
-	ok(!standing(LIAR).wrong, "two replies of four are held against nobody");
+	ok(!standing(SUSPECT).wrong, "two replies of four are held against nobody");
 	reply(2, o, ANSWER("yes"));
-	ok(standing(LIAR).wrong == 1, "three are");
+	ok(standing(SUSPECT).wrong == 1, "three are");
 	finish();
 }
 
@@ -526,16 +526,16 @@ static void test_interface(void)
 	o = write_op();
 	ok(pbft_client_await_replies(client, 0) == -EBUSY, "late replies are not awaited during an operation");
 	agree(o, ANSWER("yes"));
-	reply(LIAR, o, ANSWER("no"));
+	reply(SUSPECT, o, ANSWER("no"));
 	ok(!pbft_client_await_replies(client, U64_MAX), "nothing is awaited once all have answered");
 	ok(pbft_client_standing(client, FAKE_N, &s, sizeof(s)) == -ENOENT, "there are four replicas");
 
 	/* In the next epoch the liar has the id 1, and a new replica has its old one. */
-	memcpy(fk.cluster.replicas[1].public_key, fk.r[LIAR].public_key, sizeof(key));
+	memcpy(fk.cluster.replicas[1].public_key, fk.r[SUSPECT].public_key, sizeof(key));
 	pbft_genkey(key);
-	pbft_pubkey(fk.cluster.replicas[LIAR].public_key, key);
+	pbft_pubkey(fk.cluster.replicas[SUSPECT].public_key, key);
 	pbft_client_derive_keys(client, fk.client_private);
-	ok(standing(1).wrong == 1 && !standing(LIAR).compared && standing(0).compared == 1,
+	ok(standing(1).wrong == 1 && !standing(SUSPECT).compared && standing(0).compared == 1,
 	   "the counts follow a replica to its new id");
 	finish();
 }

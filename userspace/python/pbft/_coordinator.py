@@ -300,7 +300,7 @@ class Coordinator:
         return result
 
     def guard_session(self) -> None:
-        """Keep children from a sole session while leases are renewed, and until their release."""
+        """If the key cannot be shared, bar children from it until all leases are released."""
         if self._sole and self.pid == os.getpid():
             self._sole.need(self.renews or (self._sole.needed and bool(self._pending)))
 
