@@ -164,9 +164,7 @@ for id in 0 1 2; do
 done
 names "doctor reports a replica that receives nothing" \
 	"from replicas 0, 1 and 2 reaches replica 3\."
-for id in 0 1 2; do
-	in_ns $id ip route flush type blackhole
-done
+heal
 healthy
 
 # ---- clients with wrong keys, and replicas with different clients --------------------
