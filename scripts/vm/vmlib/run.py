@@ -138,6 +138,11 @@ def run_in(where, opts):
             if opts.verbose:
                 shown += show_new(vm.console, shown)
         timed_out = vm.proc.poll() is None
+    except SystemExit:
+        # A caller that has given up waiting terminates us. Only the console can say why the guest
+        # hangs, and it is deleted with the run's directory.
+        show_logs(opts, vm, clean=False)
+        raise
     finally:
         vm.stop()
     out.pump()
@@ -159,10 +164,9 @@ def show_new(path, shown):
     return len(new)
 
 
-def verdict(opts, out, vm, timed_out):
-    """Say what went wrong, if anything did, and find the status for it."""
-    halted = vm.is_uml and "".join(tail(vm.console, 1)).endswith(uml.HALTED)
-    clean = out.status is not None and (halted or vm.proc.returncode == vm.clean)
+def show_logs(opts, vm, clean):
+    """Print and return the kernel's warnings. If there are none and the guest has not ended
+    cleanly, print the end of its console."""
     splats = splat.find_in_file(vm.console)
     for lines in splats:
         say("kernel complaint%s:" % (" (allowed)" if opts.allow_splat else ""))
@@ -173,6 +177,14 @@ def verdict(opts, out, vm, timed_out):
     for line in tail(vm.errors):
         if line:
             say("guest: " + line)
+    return splats
+
+
+def verdict(opts, out, vm, timed_out):
+    """Say what went wrong, if anything did, and find the status for it."""
+    halted = vm.is_uml and "".join(tail(vm.console, 1)).endswith(uml.HALTED)
+    clean = out.status is not None and (halted or vm.proc.returncode == vm.clean)
+    splats = show_logs(opts, vm, clean)
     if timed_out:
         say(f"timeout: not done after {opts.timeout:g} s")
     elif not clean:
