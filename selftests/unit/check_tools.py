@@ -176,6 +176,19 @@ def test_retries_and_passes_after_a_failure_are_reported():
     assert "t1: retried 3 times" in output
 
 
+def test_continuous_integration_outlasts_a_test_that_hangs():
+    # It has 90 minutes, of which its tests need 47.
+    program = """if True:
+        import check
+        limits = {test.name: test.limit for _, tests in check.select(["check", "ci"])
+                  for test in tests}
+        assert limits["kselftest-basic"]
+        assert not [name for name, limit in limits.items() if limit > (90 - 47) * 60]
+        """
+    subprocess.check_call([sys.executable, "-Bc", program], cwd=SCRIPTS.parent,
+                          env={**os.environ, "PYTHONPATH": str(SCRIPTS)})
+
+
 def test_a_wrong_plan_silence_an_exit_status_and_a_hang_are_failures():
     table("echo ok 1; echo 1..2", "true", f"{PASS}; exit 3", "echo 1..0")
     assert check()[1].endswith(" 4 failed, 0 skipped\n")
