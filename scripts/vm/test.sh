@@ -101,17 +101,17 @@ killed_runner()
 	none_left
 }
 
-# terminated_shows LINE: terminate a runner and its QEMU, as scripts/check.py does with a test that
-# hangs, after the guest has logged this line. The runner must show the line.
+# terminated_shows LABEL LINE: terminate a runner and its QEMU, as scripts/check.py does with a test
+# that hangs, after the guest has logged this line. The runner must show the line after the label.
 terminated_shows()
 {
 	: >"$tmp/stuck"
 	setsid "$here/vm" run --timeout 240 -- \
-		sh -c "echo '<3>$1' >/dev/kmsg; echo stuck; sleep 1000" >"$tmp/stuck" 2>"$tmp/shown" &
+		sh -c "echo '<3>$2' >/dev/kmsg; echo stuck; sleep 1000" >"$tmp/stuck" 2>"$tmp/shown" &
 	local pid=$!
 	within 240 grep -q stuck "$tmp/stuck"
 	kill -TERM -- -$pid
-	status 143 wait $pid && grep -F "$1" "$tmp/shown" && none_left
+	status 143 wait $pid && grep "^$1: .*$2" "$tmp/shown" && none_left
 }
 
 repeats()
@@ -213,8 +213,9 @@ check "run: power-off is no success" status 121 vm run -- poweroff -f
 check "run: User Mode Linux may abort once it has halted" aborted_after 'reboot: System halted'
 check "run: but not earlier" status 121 aborted_after 'selftest 1 basic begins'
 check "run: a killed runner leaves no process" killed_runner
-check "run: a terminated runner shows the console" terminated_shows 'the last words'
-check "run: and the kernel's warnings" terminated_shows 'INFO: task planted blocked'
+check "run: a terminated runner shows the console" terminated_shows console 'the last words'
+check "run: and the kernel's warnings" \
+	terminated_shows 'vm: the first complaint began' 'INFO: task planted blocked'
 check "run: --icount repeats to the byte" repeats
 
 check "up: two replicas and a client" vm up 2 --client 1

@@ -171,6 +171,8 @@ def show_logs(opts, vm, clean):
     for lines in splats:
         say("kernel complaint%s:" % (" (allowed)" if opts.allow_splat else ""))
         print("\n".join("    " + line for line in lines), file=sys.stderr)
+    if splats:      # a caller may show only the end of our output
+        say("the first complaint began: " + splats[0][0])
     if not (clean or splats or opts.verbose):
         for line in tail(vm.console):
             print("console: " + line, file=sys.stderr)
