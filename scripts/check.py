@@ -38,7 +38,8 @@ from checklib.runner import Runner, Test            # noqa: E402
 from checklib.steps import STEPS, Step              # noqa: E402
 
 LOGS = Path(steps.B, "check")
-SLOW_LIMIT = 6 * 3600   # seconds after which a build, or a test of check-all, counts as hung
+SLOW_LIMIT = 6 * 3600   # seconds after which a test that only check-all runs counts as hung
+PREPARE_LIMIT = 3600    # the same for the installation of packages, and for the build
 
 Selection = list[tuple[Step, list[Test]]]
 
@@ -94,7 +95,7 @@ class Check:
     def prepare(self, name: str, script: str, words: list[str]) -> bool:
         """Run a script on which all tests depend, and return whether it has succeeded."""
         arguments = list(dict.fromkeys(" ".join(words).split()))
-        test = Test(name, [script, *arguments], tap=False, limit=SLOW_LIMIT)
+        test = Test(name, [script, *arguments], tap=False, limit=PREPARE_LIMIT)
         for run in self.runner.run([test] * bool(arguments)):
             self.report.ran(run, judge(run), name)
         return not self.report.total.failed and not self.runner.interrupted

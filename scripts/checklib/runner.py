@@ -34,9 +34,9 @@ class Test:
     exclusive: bool = False     # no other test at all may run beside it
     final_skips: bool = False   # what it skips depends only on its inputs
     inputs: str = ""    # files that it reads besides those of its step, in the same form
-    # The seconds after which the test counts as hung. That is more than a guest gives its test, and
-    # leaves continuous integration the time to run all others and report the failure.
-    limit: float = 2000
+    # The seconds after which the test counts as hung. Continuous integration still finishes in time
+    # if a test hangs twice, with a sanitizer and without.
+    limit: float = 1200
 
 
 @dataclasses.dataclass

@@ -177,13 +177,13 @@ def test_retries_and_passes_after_a_failure_are_reported():
 
 
 def test_continuous_integration_outlasts_a_test_that_hangs():
-    # It has 90 minutes, of which its tests need 47.
+    # It has 90 minutes, of which its tests need 47. Many tests run twice, once with a sanitizer.
     program = """if True:
         import check
         limits = {test.name: test.limit for _, tests in check.select(["check", "ci"])
                   for test in tests}
         assert limits["kselftest-basic"]
-        assert not [name for name, limit in limits.items() if limit > (90 - 47) * 60]
+        assert not [name for name, limit in limits.items() if 2 * limit > (90 - 47) * 60]
         """
     subprocess.check_call([sys.executable, "-Bc", program], cwd=SCRIPTS.parent,
                           env={**os.environ, "PYTHONPATH": str(SCRIPTS)})
