@@ -45,6 +45,12 @@ def check(*words, **environment):
     return run("scripts/check.py", *words, **environment)
 
 
+def run_in_project(program, *arguments):
+    """Return the output of a Python program that imports the project's check.py and real steps."""
+    return subprocess.check_output([sys.executable, "-Bc", program, *arguments], cwd=SCRIPTS.parent,
+                                   text=True, env={**os.environ, "PYTHONPATH": str(SCRIPTS)})
+
+
 def count(name):
     return len(Path(name).read_text().splitlines())
 
@@ -94,8 +100,7 @@ def test_each_test_has_the_scripts_of_its_command_among_its_inputs():
                     if not re.match(step.inputs, word) and not re.match(test.inputs or "$", word):
                         print(test.name, word)
         """
-    missing = subprocess.check_output([sys.executable, "-Bc", program], cwd=SCRIPTS.parent,
-                                      text=True, env={**os.environ, "PYTHONPATH": str(SCRIPTS)})
+    missing = run_in_project(program)
     assert not missing, missing
 
 
@@ -121,8 +126,7 @@ def test_an_edit_repeats_only_the_slow_steps_whose_subject_it_is():
         "scripts/packaging/systemd/pbft@.service": {"packages"},
     }
     assert all((SCRIPTS.parent / path).exists() for path in repeated)
-    lines = subprocess.check_output([sys.executable, "-Bc", program, *repeated], cwd=SCRIPTS.parent,
-                                    text=True, env={**os.environ, "PYTHONPATH": str(SCRIPTS)})
+    lines = run_in_project(program, *repeated)
     found = {path: slow & set(line.split()) for path, line in zip(repeated, lines.splitlines())}
     assert found == repeated, found
 
@@ -137,8 +141,7 @@ def test_check_all_runs_each_kselftest_in_the_installed_tree_once():
         assert sorted(in_tree) == steps.kselftest_names()
         assert "kselftest-journal" not in [test.name for test in tests]
         """
-    subprocess.check_call([sys.executable, "-Bc", program], cwd=SCRIPTS.parent,
-                          env={**os.environ, "PYTHONPATH": str(SCRIPTS)})
+    run_in_project(program)
 
 
 def test_the_tests_keep_what_make_has_built_without_a_warning():
@@ -185,8 +188,7 @@ def test_continuous_integration_outlasts_a_test_that_hangs():
         assert limits["kselftest-basic"]
         assert not [name for name, limit in limits.items() if 2 * limit > (90 - 47) * 60]
         """
-    subprocess.check_call([sys.executable, "-Bc", program], cwd=SCRIPTS.parent,
-                          env={**os.environ, "PYTHONPATH": str(SCRIPTS)})
+    run_in_project(program)
 
 
 def test_a_wrong_plan_silence_an_exit_status_and_a_hang_are_failures():
