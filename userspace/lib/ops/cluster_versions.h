@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * All cluster versions, and the rules that begin with each. Code follows a rule if the version is at
- * least its PBFT_SINCE_* number. Documentation/internals/cluster-version.rst describes the rules.
+ * All cluster versions, and the rules that begin with each. Code asks pbft_has_rule() whether to
+ * follow a rule. Documentation/internals/cluster-version.rst describes the rules.
  */
 #ifndef PBFT_LIB_OPS_CLUSTER_VERSIONS_H
 #define PBFT_LIB_OPS_CLUSTER_VERSIONS_H
@@ -35,9 +35,23 @@ enum {
 
 	PBFT_SINCE_SHARES = 6,		/* a role can have a share of the time */
 	PBFT_SINCE_SWEEPS = 6,		/* redis removes all dead data, and answers INFO */
+
+	PBFT_SINCE_TIME_GRAMMAR = 7,	/* the step "set" takes every form of a time */
 };
 
 /* The highest version that this release knows. The tests read it from this line. */
-#define PBFT_CLUSTER_VERSION_MAX 6
+#define PBFT_CLUSTER_VERSION_MAX 7
+
+/* The lowest version that a program executes. Only pbft-convert is compiled with 0. */
+#ifndef PBFT_CLUSTER_VERSION_MIN
+#define PBFT_CLUSTER_VERSION_MIN 6
+#endif
+
+/*
+ * Does the rule PBFT_SINCE_@rule apply at @version? This is a constant for a rule that every
+ * executable version has, so the compiler drops the behaviour that the rule has replaced.
+ */
+#define pbft_has_rule(version, rule) \
+	(PBFT_SINCE_##rule <= PBFT_CLUSTER_VERSION_MIN || (version) >= PBFT_SINCE_##rule)
 
 #endif /* PBFT_LIB_OPS_CLUSTER_VERSIONS_H */
