@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "dump.h"
+#include "lib/util/hex.h"
 #include "services/mvcc/mvcc.h"
 #include "services/redis/redis.h"
 #include "store/format.h"
@@ -33,10 +34,22 @@ static struct pbft_store *open_to_read(const struct options *o)
 
 /* ---- --dump-head --------------------------------------------------------------------- */
 
+static void print_head(struct json_object *head)
+{
+	if (wants_json) {
+		print_json_line(head);
+		return;
+	}
+	json_object_object_foreach(head, name, value)
+		printf("%s %s\n", name, json_object_get_string(value));
+	json_object_put(head);
+}
+
 int pbft_dump_head(const struct options *o)
 {
 	struct pbft_store *st = open_to_read(o);
 	char text[2][2 * PBFT_DIGEST_LEN + 1];
+	struct json_object *head;
 	struct pbft_digest root;
 	u8 generation;
 	u32 version;
@@ -51,18 +64,19 @@ int pbft_dump_head(const struct options *o)
 		pbft_store_close(st);
 		return EXIT_FAILED;
 	}
-	hex_text(text[0], st->head.chain.b, PBFT_DIGEST_LEN);
-	hex_text(text[1], root.b, PBFT_DIGEST_LEN);
-	printf(wants_json ? "{\"seq\":%llu,\"chain\":\"%s\",\"root\":\"%s\"" :
-			    "seq %llu\nchain %s\nroot %s",
-	       (unsigned long long)st->head.seq, text[0], text[1]);
+	pbft_to_hex(text[0], st->head.chain.b, PBFT_DIGEST_LEN);
+	pbft_to_hex(text[1], root.b, PBFT_DIGEST_LEN);
+	head = json_object_new_object();
+	put_u64(head, "seq", st->head.seq);
+	put_string(head, "chain", text[0]);
+	put_string(head, "root", text[1]);
 	if (!rc)
-		printf(wants_json ? ",\"generation\":%u" : "\ngeneration %u", generation);
+		put_u64(head, "generation", generation);
 	if (st->summed)
-		fputs(wants_json ? ",\"format\":2" : "\nformat 2", stdout);
+		put_u64(head, "format", 2);
 	if (version)
-		printf(wants_json ? ",\"version\":%u" : "\nversion %u", version);
-	puts(wants_json ? "}" : "");
+		put_u64(head, "version", version);
+	print_head(head);
 	pbft_store_close(st);
 	return output_complete() ? EXIT_OK : EXIT_FAILED;
 }

@@ -17,6 +17,7 @@
 #include "lib/ops/mvcc.h"
 #include "format.h"
 #include "lib/ops/kv.h"
+#include "lib/util/hex.h"
 #include "store/clock_record.h"
 #include "store/offline.h"
 #include "store/page_reuse.h"
@@ -364,8 +365,7 @@ static int check_id(struct restore *r, const struct pbft_snap_info *info)
 {
 	char id[2 * PBFT_DIGEST_LEN + 1];
 
-	for (u32 i = 0; i < PBFT_DIGEST_LEN; i++)
-		sprintf(id + 2 * i, "%02x", info->id.b[i]);
+	pbft_to_hex(id, info->id.b, PBFT_DIGEST_LEN);
 	if (!r->o->id || !strcmp(r->o->id, id))
 		return 0;
 	return pbft_snap_fail(r->err, -EINVAL,

@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <json-c/json.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -80,32 +81,25 @@ static bool is_line_break(char c)
 /* Accept the standard and the URL-safe base64 alphabet, with or without padding and line breaks. */
 static bool decode_base64(struct buf *out, const char *text, size_t len)
 {
-	u32 bits = 0, n = 0;
-	u8 *p;
+	size_t n = 0;
+	u8 *p, *plain;
 
 	while (len && (text[len - 1] == '=' || is_line_break(text[len - 1])))
 		len--;
-	p = buf_extend(out, len * 3 / 4);
-	for (size_t i = 0; p && i < len; i++) {
-		const char c = text[i];
-		const int v = c >= 'A' && c <= 'Z' ? c - 'A' : c >= 'a' && c <= 'z' ? c - 'a' + 26 :
-			      c >= '0' && c <= '9' ? c - '0' + 52 : c == '+' || c == '-' ? 62 :
-			      c == '/' || c == '_' ? 63 : -1;
-
-		if (is_line_break(c))
-			continue;
-		if (v < 0)
+	/* OpenSSL takes only the standard form, which is built behind the room for the result. */
+	p = buf_extend(out, 2 * (len + 4));
+	if (!p)
+		return true;
+	plain = p + len + 4;
+	for (const char *c = text; c < text + len; c++) {
+		if (isalnum((u8)*c) || (*c && strchr("+/-_", *c)))
+			plain[n++] = *c == '-' ? '+' : *c == '_' ? '/' : *c;
+		else if (!is_line_break(*c))
 			return false;
-		bits = bits << 6 | v;
-		n += 6;
-		if (n >= 8) {
-			n -= 8;
-			*p++ = bits >> n;
-		}
 	}
-	if (p)
-		out->len = p - out->data;
-	return n != 6;
+	memcpy(plain + n, "===", 3);
+	out->len = p - out->data + n * 3 / 4;
+	return n % 4 != 1 && EVP_DecodeBlock(p, plain, (n + 3) / 4 * 4) >= 0;
 }
 
 static bool decode_number(u64 *v, const ProtobufCFieldDescriptor *f, struct json_object *o)

@@ -4,22 +4,21 @@
  * and fields with their default value are omitted.
  */
 #include <inttypes.h>
+#include <json-c/json.h>
 #include <openssl/evp.h>
 
 #include "message.h"
 
 void json_encode_string(struct buf *out, const char *text)
 {
-	buf_add(out, "\"", 1);
-	for (const u8 *p = (const u8 *)text; *p; p++) {
-		if (*p < ' ' || *p == 0x7f)
-			buf_printf(out, "\\u%04x", *p);
-		else if (*p == '"' || *p == '\\')
-			buf_printf(out, "\\%c", *p);
-		else
-			buf_add(out, p, 1);
-	}
-	buf_add(out, "\"", 1);
+	struct json_object *o = json_object_new_string(text);
+	const char *json = json_object_to_json_string_ext(o, JSON_C_TO_STRING_NOSLASHESCAPE);
+
+	if (o && json)
+		buf_add(out, json, strlen(json));
+	else
+		out->lost = true;
+	json_object_put(o);
 }
 
 static void encode_bytes(struct buf *out, const ProtobufCBinaryData *b)

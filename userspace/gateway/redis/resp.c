@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/util/hex.h"
 #include "resp.h"
 
 #define ARGS_MAX	(1024 * 1024)
@@ -60,12 +61,11 @@ static uint8_t escaped(const uint8_t **p, const uint8_t *end)
 	static const char from[] = "nrtba", to[] = "\n\r\t\b\a";
 	const uint8_t *s = *p;
 	const char *c;
-	char hex[3] = "";
+	uint8_t byte;
 
-	if (end - s > 2 && *s == 'x' && isxdigit(s[1]) && isxdigit(s[2])) {
-		memcpy(hex, s + 1, 2);
+	if (end - s > 2 && *s == 'x' && pbft_from_hex(&byte, 1, (const char *)s + 1)) {
 		*p += 3;
-		return strtoul(hex, NULL, 16);
+		return byte;
 	}
 	(*p)++;
 	c = *s ? strchr(from, *s) : NULL;

@@ -38,6 +38,7 @@ extern bool wants_json;		/* the option --json was given */
 
 void put_json(struct json_object *o, const char *key, struct json_object *v);
 void put_u64(struct json_object *o, const char *key, u64 v);
+void put_s64(struct json_object *o, const char *key, s64 v);
 void put_bool(struct json_object *o, const char *key, bool v);
 void put_string(struct json_object *o, const char *key, const char *v);
 /*
@@ -45,10 +46,11 @@ void put_string(struct json_object *o, const char *key, const char *v);
  * hexadecimal and append "_hex" to the member's name.
  */
 void put_bytes(struct json_object *o, const char *key, const void *bytes, size_t len);
-void hex_text(char *out, const u8 *bytes, size_t len);	/* @out must hold 2 * len + 1 chars */
 /* Print @o to standard output, in one line or in several, and free it. */
 void print_json_line(struct json_object *o);
 void print_json(struct json_object *o);
+/* Print an object whose only member is the string @key, in one line. */
+void print_json_string(const char *key, const char *v);
 /* Print a key and its value as one line of JSON. If @value is NULL, print only the key. */
 void print_record_json(const void *key, size_t klen, const void *value, size_t vlen);
 /* Print "WHO: message" or {"program": WHO, "error": message} to standard error. */

@@ -8,6 +8,7 @@
 #include "lib/util/escape.h"
 #include "dump.h"
 #include "cli.h"
+#include "lib/util/hex.h"
 
 /* Report at most this many of the keys that could not be dumped completely. */
 #define REPORT_MAX	20
@@ -31,8 +32,13 @@ void backup_sum_add(struct backup_sum *sum, const void *key, u32 klen, const voi
 void dump_begin(struct dump *d, enum dump_format format)
 {
 	*d = (struct dump){ .format = format };
-	if (format == DUMP_BACKUP)
-		printf("{\"format\":\"%s\",\"version\":%d}\n", BACKUP_NAME, BACKUP_VERSION);
+	if (format == DUMP_BACKUP) {
+		struct json_object *o = json_object_new_object();
+
+		put_string(o, "format", BACKUP_NAME);
+		put_u64(o, "version", BACKUP_VERSION);
+		print_json_line(o);
+	}
 }
 
 void dump_incomplete(struct dump *d, const void *key, u32 klen, const char *why)
@@ -107,9 +113,12 @@ bool dump_end(struct dump *d)
 		return false;
 	}
 	if (d->format == DUMP_BACKUP) {
-		hex_text(hex, d->sum.sha256, sizeof(d->sum.sha256));
-		printf("{\"records\":%llu,\"checksum\":\"%s\"}\n",
-		       (unsigned long long)d->sum.records, hex);
+		struct json_object *o = json_object_new_object();
+
+		pbft_to_hex(hex, d->sum.sha256, sizeof(d->sum.sha256));
+		put_u64(o, "records", d->sum.records);
+		put_string(o, "checksum", hex);
+		print_json_line(o);
 	}
 	return true;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/util/escape.h"
+#include "lib/util/hex.h"
 #include "lib/util/text.h"
 #include "cli.h"
 #include "output.h"
@@ -28,6 +29,11 @@ void put_u64(struct json_object *o, const char *key, u64 v)
 	put_json(o, key, json_object_new_uint64(v));
 }
 
+void put_s64(struct json_object *o, const char *key, s64 v)
+{
+	put_json(o, key, json_object_new_int64(v));
+}
+
 void put_bool(struct json_object *o, const char *key, bool v)
 {
 	put_json(o, key, json_object_new_boolean(v));
@@ -36,13 +42,6 @@ void put_bool(struct json_object *o, const char *key, bool v)
 void put_string(struct json_object *o, const char *key, const char *v)
 {
 	put_json(o, key, json_object_new_string(v));
-}
-
-void hex_text(char *out, const u8 *bytes, size_t len)
-{
-	for (size_t i = 0; i < len; i++)
-		sprintf(out + 2 * i, "%02x", bytes[i]);
-	out[2 * len] = 0;
 }
 
 void put_bytes(struct json_object *o, const char *key, const void *bytes, size_t len)
@@ -56,7 +55,7 @@ void put_bytes(struct json_object *o, const char *key, const void *bytes, size_t
 	hex = malloc(2 * len + 1);
 	if (!hex)
 		no_memory();
-	hex_text(hex, bytes, len);
+	pbft_to_hex(hex, bytes, len);
 	snprintf(name, sizeof(name), "%s_hex", key);
 	put_string(o, name, hex);
 	free(hex);
@@ -82,6 +81,14 @@ void print_json_line(struct json_object *o)
 void print_json(struct json_object *o)
 {
 	print_to(stdout, o, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED);
+}
+
+void print_json_string(const char *key, const char *v)
+{
+	struct json_object *o = json_object_new_object();
+
+	put_string(o, key, v);
+	print_json_line(o);
 }
 
 void print_record_json(const void *key, size_t klen, const void *value, size_t vlen)

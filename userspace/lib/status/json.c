@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "json.h"
 #include "lib/journal/file.h"
+#include "lib/util/hex.h"
 
 const struct flag_name status_flags[] = {
 	{ PBFT_F_PENDING, "view-change-pending", "pending" },
@@ -31,7 +32,7 @@ static void put_hex(struct json_object *o, const char *key, const u8 *bytes,
 {
 	char text[2 * PBFT_DIGEST_LEN + 1];
 
-	hex_text(text, bytes, len);
+	pbft_to_hex(text, bytes, len);
 	put_string(o, key, text);
 }
 

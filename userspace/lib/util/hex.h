@@ -3,27 +3,42 @@
 #ifndef PBFT_LIB_UTIL_HEX_H
 #define PBFT_LIB_UTIL_HEX_H
 
-#include <stdio.h>
-#include <stdlib.h>
+#include <stdbool.h>
 #include <string.h>
+
+#define PBFT_HEX_DIGITS	"0123456789abcdefABCDEF"
+
+/* Return the value of the hexadecimal digit @c, or 16 if it is none. */
+static inline unsigned int pbft_hex_digit(char c)
+{
+	return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 :
+	       c >= 'A' && c <= 'F' ? c - 'A' + 10 : 16;
+}
 
 /* @text must hold 2 * @len + 1 characters. */
 static inline void pbft_to_hex(char *text, const void *data, size_t len)
 {
+	for (const unsigned char *p = data; len--; p++) {
+		*text++ = PBFT_HEX_DIGITS[*p >> 4];
+		*text++ = PBFT_HEX_DIGITS[*p & 15];
+	}
 	*text = 0;
-	for (size_t i = 0; i < len; i++)
-		sprintf(text + 2 * i, "%02x", ((const unsigned char *)data)[i]);
 }
 
-/* Fill the @len bytes at @data from @text, and with zeros where @text is too short. */
-static inline void pbft_from_hex(void *data, size_t len, const char *text)
+/*
+ * Fill the @len bytes at @data from the first 2 * @len characters of @text. If one of those is not
+ * a digit, or ends the string, stop there, fill the rest with zeros and return false.
+ */
+static inline bool pbft_from_hex(void *data, size_t len, const char *text)
 {
-	const size_t given = strnlen(text, 2 * len) / 2;
 	unsigned char *out = data;
 
-	memset(data, 0, len);
-	for (size_t i = 0; i < given; i++)
-		out[i] = strtoul((char []){ text[2 * i], text[2 * i + 1], 0 }, NULL, 16);
+	for (; len && pbft_hex_digit(text[0]) < 16 && pbft_hex_digit(text[1]) < 16; len--) {
+		*out++ = pbft_hex_digit(text[0]) << 4 | pbft_hex_digit(text[1]);
+		text += 2;
+	}
+	memset(out, 0, len);
+	return !len;
 }
 
 #endif /* PBFT_LIB_UTIL_HEX_H */

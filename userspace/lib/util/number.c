@@ -5,18 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "hex.h"
 #include "number.h"
-
-static int digit_of(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	if (c >= 'a' && c <= 'f')
-		return c - 'a' + 10;
-	if (c >= 'A' && c <= 'F')
-		return c - 'A' + 10;
-	return 16;
-}
 
 /* Parse the digits at *@text, and advance it past them. */
 static bool digits(u64 *out, const char **text, unsigned int base, u64 max)
@@ -24,8 +14,8 @@ static bool digits(u64 *out, const char **text, unsigned int base, u64 max)
 	const char *p = *text;
 	u64 v = 0;
 
-	for (; digit_of(*p) < (int)base; p++) {
-		unsigned int d = digit_of(*p);
+	for (; pbft_hex_digit(*p) < base; p++) {
+		unsigned int d = pbft_hex_digit(*p);
 
 		if (v > (max - d) / base || d > max)
 			return false;
@@ -67,13 +57,13 @@ static const struct {
 static bool fraction(u64 *ns, const char *text, u64 unit)
 {
 	*ns = 0;
-	if (digit_of(*text) > 9)
+	if (pbft_hex_digit(*text) > 9)
 		return false;
-	for (; digit_of(*text) <= 9; text++) {
+	for (; pbft_hex_digit(*text) <= 9; text++) {
 		if (*text != '0' && unit % 10)
 			return false;
 		unit /= 10;
-		*ns += digit_of(*text) * unit;
+		*ns += pbft_hex_digit(*text) * unit;
 	}
 	return true;
 }

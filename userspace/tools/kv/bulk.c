@@ -82,9 +82,16 @@ static int load(struct tool *t, const char *path, enum records_kind kind)
 		ret = pipeline_run(&p);
 		if (!ret && records_next(&l.records, &more) != NEXT_END)
 			ret = EXIT_USAGE;
-		printf(wants_json ? "{\"acknowledged\":%llu,\"records\":%llu}\n" :
-				    "%llu of %llu records acknowledged\n",
-		       (unsigned long long)p.done, (unsigned long long)p.total);
+		if (wants_json) {
+			struct json_object *o = json_object_new_object();
+
+			put_u64(o, "acknowledged", p.done);
+			put_u64(o, "records", p.total);
+			print_json_line(o);
+		} else {
+			printf("%llu of %llu records acknowledged\n", (unsigned long long)p.done,
+			       (unsigned long long)p.total);
+		}
 	}
 	if (l.acked_fd >= 0 && close(l.acked_fd) && !t->lost) {
 		report_error("%s: cannot append: %s", t->acked, strerror(errno));

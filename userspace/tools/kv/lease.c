@@ -104,9 +104,15 @@ int cmd_lease(struct tool *t, int argc, char **argv)
 	      mvcc_exit_status(t, res->ttl < 0 ? PBFT_MVCC_LEASE_NOT_FOUND : 0);
 	if (!ret && (rq.type == PBFT_MVCC_GRANT || rq.type == PBFT_MVCC_LEASE))
 		print_lease(res);
-	for (size_t i = 0; !ret && i < res->n_leases; i++)
-		printf(wants_json ? "{\"lease\":\"" ID "\"}\n" : ID "\n",
-		       (unsigned long long)res->leases[i]);
+	for (size_t i = 0; !ret && i < res->n_leases; i++) {
+		char id[17];
+
+		snprintf(id, sizeof(id), ID, (unsigned long long)res->leases[i]);
+		if (wants_json)
+			print_json_string("lease", id);
+		else
+			puts(id);
+	}
 	pbft_mvcc_response_free(res);
 	return ret ?: strcmp(argv[0], "keep-alive") ? EXIT_DONE : keep_alive(t, rq.lease);
 }

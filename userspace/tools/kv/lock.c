@@ -115,8 +115,14 @@ static pid_t start_command(const struct holder *h, char **command)
 
 static int hold_lock(struct holder *h, char **command)
 {
-	if (!*command)
-		printf(wants_json ? "{\"token\":%lld}\n" : "%lld\n", (long long)h->token);
+	if (!*command && wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_s64(o, "token", h->token);
+		print_json_line(o);
+	} else if (!*command) {
+		printf("%lld\n", (long long)h->token);
+	}
 	fflush(stdout);
 	h->child = *command ? start_command(h, command) : 0;
 	if (h->child < 0) {

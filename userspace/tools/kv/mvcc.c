@@ -4,6 +4,7 @@
 
 #include "lib/cli/output.h"
 #include "lib/util/escape.h"
+#include "lib/util/hex.h"
 #include "mvcc.h"
 
 #define PAGE_KEYS	16384
@@ -80,7 +81,7 @@ bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_re
 
 const char *parse_lease(void *id, const char *text)
 {
-	const size_t digits = strspn(text, "0123456789abcdefABCDEF");
+	const size_t digits = strspn(text, PBFT_HEX_DIGITS);
 
 	*(s64 *)id = strtoull(text, NULL, 16);
 	if (digits && digits <= 16 && !text[digits] && *(s64 *)id)
@@ -308,11 +309,16 @@ int cmd_revision(struct tool *t, int argc, char **argv)
 	struct pbft_mvcc_response *res;
 	const int ret = mvcc_request(t, &rq, &res);
 
-	if (!ret && wants_json)
-		printf("{\"revision\":%lld,\"compacted\":%lld,\"bytes\":%lld}\n",
-		       (long long)res->revision, (long long)res->compacted, (long long)res->bytes);
-	else if (!ret)
+	if (!ret && wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_s64(o, "revision", res->revision);
+		put_s64(o, "compacted", res->compacted);
+		put_s64(o, "bytes", res->bytes);
+		print_json_line(o);
+	} else if (!ret) {
 		printf("%lld\n", (long long)res->revision);
+	}
 	pbft_mvcc_response_free(res);
 	return ret;
 }

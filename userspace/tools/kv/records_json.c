@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Reads the records that dump --json writes, and backups, which add a header and a trailer. */
-#include <ctype.h>
 #include <stdlib.h>
 
+#include "lib/util/hex.h"
 #include "tool.h"
 
 static enum next malformed(const struct records *r, const char *why)
@@ -21,11 +21,6 @@ static const char *string_field(struct json_object *o, const char *name, size_t 
 	return json_object_get_string(v);
 }
 
-static u8 hex_digit(char c)
-{
-	return isdigit((u8)c) ? c - '0' : tolower(c) - 'a' + 10;
-}
-
 /*
  * Copy to @out at most @size bytes of the string field @name, or of the hexadecimal field
  * @hex_name. *@len is set to the full length.
@@ -40,24 +35,20 @@ static bool bytes_field(struct json_object *o, const char *name, const char *hex
 		return true;
 	}
 	text = string_field(o, hex_name, len);
-	if (!text || *len % 2 || strspn(text, "0123456789abcdefABCDEF") != *len)
+	if (!text || *len % 2 || strspn(text, PBFT_HEX_DIGITS) != *len)
 		return false;
 	*len /= 2;
-	for (size_t i = 0; i < min(*len, size); i++)
-		out[i] = hex_digit(text[2 * i]) << 4 | hex_digit(text[2 * i + 1]);
-	return true;
+	return pbft_from_hex(out, min(*len, size), text);
 }
 
 /* Return the code unit of the escape \uXXXX at @p, or 0 if there is no such escape. */
 static u32 code_unit(const u8 *p, const u8 *end)
 {
-	u32 unit = 0;
+	u8 unit[2];
 
-	if (end - p < 6 || p[0] != '\\' || p[1] != 'u')
+	if (end - p < 6 || p[0] != '\\' || p[1] != 'u' || !pbft_from_hex(unit, 2, (char *)p + 2))
 		return 0;
-	for (u32 i = 2; i < 6; i++)
-		unit = unit << 4 | hex_digit(p[i]);
-	return unit;
+	return unit[0] << 8 | unit[1];
 }
 
 /*
@@ -142,7 +133,7 @@ static enum next parse_trailer(struct records *r, struct json_object *o)
 			     (unsigned long long)records);
 		return NEXT_FAILED;
 	}
-	hex_text(hex, r->pass.sum.sha256, sizeof(r->pass.sum.sha256));
+	pbft_to_hex(hex, r->pass.sum.sha256, sizeof(r->pass.sum.sha256));
 	if (strcmp(string_field(o, "checksum", &len) ?: "", hex))
 		return malformed(r, "has a checksum that does not match: the backup is damaged");
 	return NEXT_END;

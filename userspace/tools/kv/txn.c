@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "input.h"
+#include "lib/util/hex.h"
 #include "mvcc.h"
 
 /* Size limit of a transaction's text, in which an escaped byte takes four characters. */
@@ -65,17 +66,16 @@ static int parse_escape(struct parser *p)
 {
 	static const char letters[] = "nrt\\\"", bytes[] = "\n\r\t\\\"";
 	const char *letter = *p->at ? strchr(letters, *p->at) : NULL;
-	char hex[3] = { 0 };
+	u8 byte;
 
 	if (letter) {
 		p->at++;
 		return bytes[letter - letters];
 	}
-	if (*p->at != 'x' || !isxdigit((u8)p->at[1]) || !isxdigit((u8)p->at[2]))
+	if (*p->at != 'x' || !pbft_from_hex(&byte, 1, p->at + 1))
 		return -1;
-	memcpy(hex, p->at + 1, 2);
 	p->at += 3;
-	return strtol(hex, NULL, 16);
+	return byte;
 }
 
 /*
@@ -249,11 +249,15 @@ static ssize_t read_text(const char *path, char *text)
 
 static void print_outcome(const struct pbft_mvcc_response *res)
 {
-	if (wants_json)
-		printf("{\"succeeded\":%s,\"revision\":%lld}\n", res->succeeded ? "true" : "false",
-		       (long long)res->revision);
-	else
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_bool(o, "succeeded", res->succeeded);
+		put_s64(o, "revision", res->revision);
+		print_json_line(o);
+	} else {
 		puts(res->succeeded ? "SUCCESS" : "FAILURE");
+	}
 	for (size_t i = 0; i < res->n_responses; i++)
 		for (size_t k = 0; k < res->responses[i].n_kvs; k++)
 			print_kv(&res->responses[i].kvs[k]);

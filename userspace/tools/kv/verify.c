@@ -174,10 +174,20 @@ static int compare(struct verify *v)
 
 	if (ret)
 		return ret;
-	printf(wants_json ? "{\"keys\":%llu,\"right\":%llu,\"missing\":%llu,\"different\":%llu}\n" :
-			    "%llu keys verified: %llu right, %llu missing, %llu different\n",
-	       (unsigned long long)v->keys, (unsigned long long)(v->keys - v->missing - v->wrong),
-	       (unsigned long long)v->missing, (unsigned long long)v->wrong);
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_u64(o, "keys", v->keys);
+		put_u64(o, "right", v->keys - v->missing - v->wrong);
+		put_u64(o, "missing", v->missing);
+		put_u64(o, "different", v->wrong);
+		print_json_line(o);
+	} else {
+		printf("%llu keys verified: %llu right, %llu missing, %llu different\n",
+		       (unsigned long long)v->keys,
+		       (unsigned long long)(v->keys - v->missing - v->wrong),
+		       (unsigned long long)v->missing, (unsigned long long)v->wrong);
+	}
 	return v->missing || v->wrong ? EXIT_NO : EXIT_DONE;
 }
 

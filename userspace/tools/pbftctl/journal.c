@@ -9,6 +9,7 @@
 
 #include "core/journal/record.h"
 #include "lib/journal/file.h"
+#include "lib/util/hex.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 struct inspection {
@@ -48,7 +49,7 @@ static void print_record(const struct inspection *l, const struct pbft_record *r
 	if (has_view(rec->code))
 		printf(" view %" PRIu64, (u64)rec->view);
 	if (has_seq(rec->code)) {
-		hex_text(digest, rec->digest.b, 8);
+		pbft_to_hex(digest, rec->digest.b, 8);
 		printf(" digest %s", digest);
 	}
 	if (rec->buf)
@@ -69,7 +70,7 @@ static struct json_object *record_json(const struct inspection *l, const struct 
 		put_u64(o, "view", rec->view);
 	if (has_seq(rec->code)) {
 		put_u64(o, "seq", rec->head.seq);
-		hex_text(digest, rec->digest.b, PBFT_DIGEST_LEN);
+		pbft_to_hex(digest, rec->digest.b, PBFT_DIGEST_LEN);
 		put_string(o, "digest", digest);
 	}
 	put_u64(o, "message", rec->buf ? rec->buf->len : 0);
@@ -102,6 +103,7 @@ static int read_all(struct inspection *l, const char **why)
 {
 	struct pbft_journal_io io = pbft_journal_file_io_ro(&l->fd);
 	struct pbft_wire_id id = { 0 };
+	char cluster[19];
 	u32 self = 0;
 	u64 bytes;
 	int rc;
@@ -116,12 +118,19 @@ static int read_all(struct inspection *l, const char **why)
 	rc = pbft_journal_peek(&io, &id, &self, why);
 	if (rc)
 		return rc;
-	if (wants_json)
-		printf("{\"self\":%u,\"replicas\":%u,\"cluster\":\"0x%016" PRIx64 "\",\"epoch\":%u}\n",
-		       self, id.n, (u64)id.cluster, id.epoch);
-	else
-		printf("%s: replica %u of %u, cluster 0x%016" PRIx64 " epoch %u\n", l->path, self,
-		       id.n, (u64)id.cluster, id.epoch);
+	snprintf(cluster, sizeof(cluster), "0x%016" PRIx64, (u64)id.cluster);
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_u64(o, "self", self);
+		put_u64(o, "replicas", id.n);
+		put_string(o, "cluster", cluster);
+		put_u64(o, "epoch", id.epoch);
+		print_json_line(o);
+	} else {
+		printf("%s: replica %u of %u, cluster %s epoch %u\n", l->path, self, id.n, cluster,
+		       id.epoch);
+	}
 	if (!l->dump || !isatty(STDOUT_FILENO))
 		progress_begin("reading");
 	rc = pbft_journal_open(&l->j, &id, self, &io, bytes, 0, NULL, why);

@@ -24,11 +24,15 @@ static bool same_node(const struct pbft_node *a, const struct pbft_node *b)
 
 static void print_change(char sign, const char *what, u32 id)
 {
-	if (wants_json)
-		printf("{\"%s\":\"%s\",\"id\":%u}\n",
-		       sign == '+' ? "added" : sign == '-' ? "removed" : "changed", what, id);
-	else
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_string(o, sign == '+' ? "added" : sign == '-' ? "removed" : "changed", what);
+		put_u64(o, "id", id);
+		print_json_line(o);
+	} else {
 		printf("%c %s %u\n", sign, what, id);
+	}
 }
 
 /* Print the differences between two lists of nodes, both sorted by id. Return their number. */
@@ -62,8 +66,10 @@ static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
 
 	for_each_setting(k)
 		changes |= !(k->flags & PBFT_SF_ADMIN) && pbft_setting_changes(k, old, new);
-	if (changes)
-		puts(wants_json ? "{\"changed\":\"cluster\"}" : "~ cluster");
+	if (changes && wants_json)
+		print_json_string("changed", "cluster");
+	else if (changes)
+		puts("~ cluster");
 	return changes + diff_nodes("replica", old->replicas, old->n_replicas,
 				    new->replicas, new->n_replicas) +
 	       diff_nodes("client", old->clients, old->n_clients, new->clients,

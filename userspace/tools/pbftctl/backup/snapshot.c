@@ -12,6 +12,7 @@
 #include "import/etcd.h"
 #include "lib/cli/suggest.h"
 #include "lib/util/file.h"
+#include "lib/util/hex.h"
 #include "snapshot/attest.h"
 #include "store/offline.h"
 
@@ -64,7 +65,7 @@ static struct json_object *info_json(const struct pbft_snap_info *info)
 	struct json_object *o = json_object_new_object();
 	char hex[2 * PBFT_DIGEST_LEN + 1];
 
-	hex_text(hex, info->id.b, PBFT_DIGEST_LEN);
+	pbft_to_hex(hex, info->id.b, PBFT_DIGEST_LEN);
 	put_string(o, "id", hex);
 	put_string(o, "service", info->service);
 	snprintf(hex, sizeof(hex), "0x%016" PRIx64, info->cluster);
@@ -75,7 +76,7 @@ static struct json_object *info_json(const struct pbft_snap_info *info)
 	put_u64(o, "bytes", info->bytes);
 	put_u64(o, "time", info->head.time);
 	put_u64(o, "saved", info->saved);
-	hex_text(hex, info->root.b, PBFT_DIGEST_LEN);
+	pbft_to_hex(hex, info->root.b, PBFT_DIGEST_LEN);
 	put_string(o, "digest", hex);
 	if (info->etcd.revision) {
 		put_u64(o, "etcd_revision", info->etcd.revision);
@@ -119,8 +120,8 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirme
 		json_object_put(o);
 		return;
 	}
-	hex_text(id, info->id.b, PBFT_DIGEST_LEN);
-	hex_text(root, info->root.b, PBFT_DIGEST_LEN);
+	pbft_to_hex(id, info->id.b, PBFT_DIGEST_LEN);
+	pbft_to_hex(root, info->root.b, PBFT_DIGEST_LEN);
 	fprintf(f, "snapshot %s\nservice  %s\ncluster  0x%016" PRIx64 ", epoch %u%s\n", id,
 		info->service, info->cluster, info->epoch, confirmed == CONFIRMED_STATE ? doubt : "");
 	fprintf(f, "batch    %" PRIu64 "\nsize     %" PRIu64 " bytes in %" PRIu64 " records\n",

@@ -10,6 +10,7 @@
 #include "bundle.h"
 #include "lib/crypto/sign.h"
 #include "lib/util/file.h"
+#include "lib/util/hex.h"
 #include "lib/util/text.h"
 
 #define MARK		BUNDLE_MARK
@@ -53,7 +54,7 @@ static void checksum(char hex[17], const struct bundle *b, const struct pbft_clu
 	struct pbft_digest d;
 
 	pbft_hash(&d, iov, ARRAY_SIZE(iov));
-	hex_text(hex, d.b, 8);
+	pbft_to_hex(hex, d.b, 8);
 	free(text);
 }
 

@@ -27,6 +27,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		if (!fstat(1, &st) && S_ISREG(st.st_mode) && (st.st_mode & 077))
 			failed(cmd, "warning: others may read the file to which the private key is written");
 		pbft_key_to_text(text, key);
+		/* json-c would branch on the key's characters, and leave copies on the heap. */
 		printf(wants_json ? "{\"private_key\":\"%s\"}\n" : "%s\n", text);
 		explicit_bzero(text, sizeof(text));
 	}

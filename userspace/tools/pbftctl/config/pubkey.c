@@ -31,7 +31,10 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (rc)
 		return failed(cmd, "cannot derive the public key from the private key: %s", strerror(-rc));
 	pbft_key_to_text(text, public_key);
-	printf(wants_json ? "{\"public_key\":\"%s\"}\n" : "%s\n", text);
+	if (wants_json)
+		print_json_string("public_key", text);
+	else
+		puts(text);
 	return EXIT_OK;
 }
 

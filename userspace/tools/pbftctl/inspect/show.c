@@ -5,6 +5,7 @@
 
 #include "lib/config/setting.h"
 #include "lib/journal/file.h"
+#include "lib/util/hex.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 /* ---- text output --------------------------------------------------------- */
@@ -75,7 +76,7 @@ static void print_instance(const struct pbft_nl_instance *in, const struct pbft_
 	if (in->service == PBFT_SERVICE_NULL)
 		printf("  service null, replies of %u bytes\n", in->null_reply);
 	if (in->st.checkpoint) {
-		hex_text(digest, in->st.checkpoint_digest, PBFT_DIGEST_LEN);
+		pbft_to_hex(digest, in->st.checkpoint_digest, PBFT_DIGEST_LEN);
 		printf("  checkpoint %" PRIu64 " state %s\n",
 		       (u64)in->st.checkpoint, digest);
 	}

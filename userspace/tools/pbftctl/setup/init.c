@@ -12,6 +12,7 @@
 
 #include "lib/config/setting.h"
 #include "lib/util/file.h"
+#include "lib/util/hex.h"
 #include "store/format.h"
 #include "tools/pbftctl/backup/database.h"
 #include "tools/pbftctl/config/bundle.h"
@@ -219,7 +220,7 @@ static int write_bundles(const struct init *in)
 	strcpy(b.service, in->service);
 	b.made = clock_ns(CLOCK_REALTIME) / NSEC_PER_SEC;
 	if (in->from)
-		hex_text(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
+		pbft_to_hex(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
 	/* Earlier releases refuse a bundle with a time. They refuse these three cases anyway. */
 	if (in->from &&
 	    (in->retain || in->revision || in->snapshot.enabled >= PBFT_SINCE_PROPOSED_TIME))

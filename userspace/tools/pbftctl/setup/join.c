@@ -21,6 +21,7 @@
 #include "lib/certificate/save.h"
 #include "lib/cli/default_paths.h"
 #include "lib/util/file.h"
+#include "lib/util/hex.h"
 #include "tools/pbftctl/backup/database.h"
 #include "tools/pbftctl/config/bundle.h"
 
@@ -290,7 +291,7 @@ static int check_database(const struct join *j)
 	pbft_store_close(st);
 	if (rc)
 		return rc;
-	hex_text(id, origin.snapshot.b, PBFT_DIGEST_LEN);
+	pbft_to_hex(id, origin.snapshot.b, PBFT_DIGEST_LEN);
 	if (strcmp(id, j->b.snapshot))
 		return failed(j->cmd, "%s was not restored from snapshot %.8s: use --name or --dir; move it away only if its cluster has ended", db.dir,
 			      j->b.snapshot);
@@ -423,7 +424,7 @@ static int mark_first_start(const struct join *j)
 		return 0;
 	if (getentropy(nonce, sizeof(nonce)))
 		return failed(j->cmd, "cannot get random numbers: %s", strerror(errno));
-	hex_text(text, nonce, sizeof(nonce));
+	pbft_to_hex(text, nonce, sizeof(nonce));
 	return make_dir(j, dir.s, 0700) ?: chown_to_daemon(j, dir.s) ?:
 	       put_file(j, marker.s, text, 0600) ?: chown_to_daemon(j, marker.s);
 }
