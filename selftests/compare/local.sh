@@ -41,7 +41,8 @@ refuses 'without a port' e=127.0.0.5:7
 refuses 'from 1 to 1000' --rounds 0
 refuses 'from 1 to 1000;' --r 0
 refuses 'from 1 to 10000000' --rate 0
-refuses 'from 0 to 1000000' --spin 1s
+refuses 'from 0 to 1s' --spin 2s
+refuses 'named twice' --spin 1ms --seconds 1m30s --timeout '0.01 d' a
 refuses 'from 1 to 256' --clients 1,,2
 refuses 'not a time' --seconds nan
 refuses 'not a size' --journal-size 1e999

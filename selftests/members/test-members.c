@@ -334,10 +334,61 @@ static void epoch_certs(void)
 	free(third);
 }
 
+/* Return the time that the step sets at @version, or 0 if the step is refused with exactly @why. */
+static u64 time_set(u32 version, const char *steps, const char *why)
+{
+	u64 ns = 0;
+
+	begin(NULL);
+	m.version = version;
+	if (change(steps))
+		ns = m.next ? m.next->cfg.t_max : m.now->retain;
+	else if (PBFT_MEMBERS_HEAD + strlen(why) != (size_t)result_len ||
+		 memcmp(result.body, why, strlen(why)))
+		ns = U64_MAX;
+	return ns;
+}
+
+static void times_in_steps(void)
+{
+	static const struct {
+		const char *key, *value;
+		u64 seconds[2];		/* at versions 6 and 7; 0 if it is refused */
+	} rows[] = {
+		{ "TimeoutMax", "1.5min", { 90, 90 } },
+		{ "TimeoutMax", "1h", { 0, 3600 } },
+		{ "TimeoutMax", "5m", { 0, 300 } },
+		{ "TimeoutMax", "1min30s", { 0, 90 } },
+		{ "TimeoutMax", ".5min", { 0, 30 } },
+		{ "TimeoutMax", "30.s", { 0, 30 } },
+		{ "TimeoutMax", "30.00000000001s", { 30, 0 } },
+		{ "TimeoutMax", "30", { 0, 0 } },
+		{ "Retain", "1d1h30m1.0s", { 91801, 91801 } },
+		{ "Retain", "1.5h", { 0, 5400 } },
+		{ "Retain", "30m1h", { 0, 5400 } },
+		{ "Retain", "100000m", { 0, 6000000 } },
+		{ "Retain", "500ms", { 0, 0 } },
+	};
+	char step[64], why[PBFT_REFUSAL_MAX];
+
+	for (u32 i = 0; i < 2 * ARRAY_SIZE(rows); i++) {
+		const typeof(*rows) *r = &rows[i / 2];
+
+		sprintf(step, "set %s=%s", r->key, r->value);
+		sprintf(why, "set: %s = %s: %s", r->key, r->value, !strcmp(r->key, "Retain") ?
+			"neither a time such as 90min, 24h or 30d, nor forever or unset" :
+			i % 2 ? "not a time such as 500ms (ns, us, ms, s, min, h, d)" :
+				"not a time such as 500ms (ns, us, ms, s, min)");
+		ok(time_set(6 + i % 2, step, why) == r->seconds[i % 2] * NSEC_PER_SEC,
+		   "version %u %s %s", 6 + i % 2, r->seconds[i % 2] ? "takes" : "refuses", step);
+	}
+}
+
 int main(void)
 {
 	bootstrap();
 	wrong_changes();
+	times_in_steps();
 	readiness();
 	false_keys();
 	missing();

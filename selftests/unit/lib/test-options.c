@@ -33,7 +33,9 @@ static void test_values(void)
 		{ "0", 0 }, { "0.5", SEC / 2 }, { "0.29s", 290000000 }, { "500 ms", SEC / 2 },
 		{ "5m", 300 * SEC }, { "5min", 300 * SEC }, { "1h", 3600 * SEC }, { "3601", BAD },
 		{ "61min", BAD }, { "5M", BAD }, { "-1", BAD }, { "1 2", BAD }, { "nan", BAD },
-		{ "s", BAD }, { "", BAD }, { } });
+		{ "s", BAD }, { "", BAD }, { "0.01d", 864 * SEC }, { "1m30s", 90 * SEC },
+		{ "0.29", 290000000 }, { "0.3333333333333333", SEC / 3 }, { "1e3", 1000 * SEC },
+		{ "1e-12", BAD }, { "0.5ns", BAD }, { "1m30", BAD }, { } });
 	check_rows("time in microseconds", TIME_IN(1000, 0, SEC), (struct row []){
 		{ "50", 50000 }, { "1ms", 1000000 }, { "1000001", BAD }, { } });
 }

@@ -147,14 +147,19 @@ static bool time_is(const char *text, u64 want)
 
 static void test_times(void)
 {
-	static const char *const wrong[] = { "1.5", ".5s", "1.s", "1..5s", "1.5x", "0.5ns", "0.0", "-1s",
-					     "1.0000000001s", "18446744073.8s" };
+	static const char *const wrong[] = {
+		"1.5", ".s", "1..5s", "1.5x", "0.5ns", "0.01ns", "0.0", "-1s", "1.0000000001s", "",
+		"18446744073.8s", "1h30", "h", "1hm", "1H", "1,5s", "213504d", "213503d1d", "1s-1s",
+	};
 	u64 ns;
 	u32 i;
 
 	ok(time_is("1.5s", 1500000000) && time_is("0.25 ms", 250000) && time_is("1.50min", 90000000000) &&
-	   time_is("1.0ns", 1) && time_is("0.000000001s", 1),
+	   time_is("1.0ns", 1) && time_is("0.000000001s", 1) && time_is(".5s", 500000000),
 	   "durations with a fractional part are parsed");
+	ok(time_is("1.5d", 36 * 3600000000000) && time_is("1h 30m0.5s", 5400500000000) &&
+	   time_is("1\302\265s2\316\274s3ns", 3003) && time_is("104d1ns", 8985600000000001),
+	   "a duration is an exact sum of parts");
 	for (i = 0; i < ARRAY_SIZE(wrong) && !pbft_time_from_text(&ns, wrong[i]); i++)
 		;
 	if (!ok(i == ARRAY_SIZE(wrong), "malformed durations are rejected"))

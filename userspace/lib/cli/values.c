@@ -10,9 +10,7 @@
 #include "lib/util/number.h"
 #include "values.h"
 
-#define DIGITS	"0123456789."
-
-/* The units of each kind, from the largest to the smallest. */
+/* The units of sizes, and those in which the limits of a time are shown, from the largest on. */
 static const struct unit {
 	int kind;
 	const char *name;
@@ -23,23 +21,36 @@ static const struct unit {
 	{ RANGE_SIZE, "K", 1 << 10 },
 	{ RANGE_TIME, "h", 3600ull * NSEC_PER_SEC },
 	{ RANGE_TIME, "min", 60ull * NSEC_PER_SEC },
-	{ RANGE_TIME, "m", 60ull * NSEC_PER_SEC },
 	{ RANGE_TIME, "s", NSEC_PER_SEC },
 	{ RANGE_TIME, "ms", 1000000 },
 	{ RANGE_TIME, "us", 1000 },
-	{ RANGE_TIME, "µs", 1000 },
 	{ RANGE_TIME, "ns", 1 },
 };
 
+/* A script may have computed a time without a unit, so that is rounded to nanoseconds. */
+static bool convert_time(u64 *ns, const char *text, u64 unit)
+{
+	char *end;
+	const long double bare = strtold(text, &end) * unit;
+
+	if (end == text || *end)
+		return pbft_time_from_text(ns, text);
+	if (!(bare >= 0 && bare < 0x1p63))
+		return false;
+	*ns = bare + 0.5;
+	return *ns || !bare;
+}
+
 static bool convert(u64 *out, const char *text, struct range r)
 {
-	const bool is_time = r.kind == RANGE_TIME;
 	char *end;
 	const double number = strtod(text, &end);
 	u64 factor = *end ? 0 : r.unit;
 
-	/* Prefer the parsers of the cluster file, because they do not round. */
-	if (is_time ? pbft_time_from_text(out, text) : pbft_number_from_text(out, text, U64_MAX))
+	if (r.kind == RANGE_TIME)
+		return convert_time(out, text, r.unit);
+	/* Prefer the parser of the cluster file, because it does not round. */
+	if (pbft_number_from_text(out, text, U64_MAX))
 		return true;
 	for (size_t i = 0; i < ARRAY_SIZE(units); i++)
 		if (units[i].kind == (int)r.kind && !strcmp(end + strspn(end, " "), units[i].name))
@@ -48,21 +59,7 @@ static bool convert(u64 *out, const char *text, struct range r)
 	if (end == text || !factor || !(number >= 0 && number < 0x1p53 && number * factor < 0x1p64))
 		return false;
 	*out = number * factor;
-	return is_time || *out == number * factor;
-}
-
-/* A time may also be a sum of such parts, as Go prints it: 1h30m0s. */
-static bool convert_sum(u64 *out, const char *text, struct range r)
-{
-	const size_t digits = strspn(text, DIGITS), len = digits + strcspn(text + digits, DIGITS);
-	u64 rest;
-
-	if (convert(out, text, r))
-		return true;
-	r.unit = 0;
-	return r.kind == RANGE_TIME && digits && text[len] && strlen(text) < 64 &&
-	       convert(out, strndupa(text, len), r) && convert_sum(&rest, text + len, r) &&
-	       !__builtin_add_overflow(*out, rest, out);
+	return *out == number * factor;
 }
 
 /* Format @value in the largest unit that represents it exactly. */
@@ -80,12 +77,12 @@ const char *parse_value(u64 *out, const char *text, struct range r)
 	static const char *const kinds[] = {
 		[RANGE_NUMBER] = "a whole number",
 		[RANGE_SIZE] = "a size (in bytes, K, M or G)",
-		[RANGE_TIME] = "a time (in ns, us, ms, s, min or h)",
+		[RANGE_TIME] = "a time (in ns, us, ms, s, min, h or d)",
 	};
 	static char expected[128];
 	char min[32], max[32];
 
-	if (convert_sum(out, text, r) && *out >= r.min && *out <= r.max)
+	if (convert(out, text, r) && *out >= r.min && *out <= r.max)
 		return NULL;
 	snprintf(expected, sizeof(expected), "%s from %s to %s", kinds[r.kind],
 		 limit_text(min, r.min, r.kind), limit_text(max, r.max, r.kind));

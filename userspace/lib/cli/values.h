@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The values on a command line, as pbft-options(7) describes them. The cluster file has a stricter
- * syntax (lib/util/number.h), because replicas of earlier releases must be able to read it.
+ * The values on a command line, as pbft-options(7) describes them.
  *
  * Each parser returns NULL, or else what it has expected, such as "a whole number from 1 to 64".
  * That text is valid until the next call.

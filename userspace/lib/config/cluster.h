@@ -170,10 +170,11 @@ int pbft_cluster_parse(struct pbft_cluster *c, const char *name,
 		       const char *text, char *err, size_t errlen);
 void pbft_cluster_free(struct pbft_cluster *c);
 /*
- * Set one key of [Cluster], without checking it against the others. Returns as pbft_cluster_load().
+ * Set one key of [Cluster] as the step "set" does at the cluster version @version, without checking
+ * it against the others. Returns as pbft_cluster_load().
  */
-int pbft_cluster_set(struct pbft_cluster *c, const char *key, const char *value, char *err,
-		     size_t errlen);
+int pbft_cluster_set(struct pbft_cluster *c, const char *key, const char *value, u32 version,
+		     char *err, size_t errlen);
 /*
  * The last step of parsing: check the settings that depend on [Admin] sections, and add the
  * implicit clients through which the daemons submit operations. Returns as pbft_cluster_load().

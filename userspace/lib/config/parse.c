@@ -14,6 +14,7 @@
 
 #include "core/base/frag.h"
 #include "lib/crypto/crypto.h"
+#include "lib/ops/cluster_versions.h"
 #include "faults_text.h"
 #include "parser.h"
 #include "setting.h"
@@ -167,13 +168,14 @@ static int set_value(struct parser *p, const struct key *k, void *base,
 				    k->name, value);
 		return 0;
 	case PBFT_VALUE_TIME:
-		if (!pbft_time_from_text(field, value))
+		if (p->plain_times ? !pbft_plain_time_from_text(field, value) :
+				     !pbft_time_from_text(field, value))
 			return fail(p, p->line, -EINVAL,
-				    "%s = %s: not a time such as 500ms (ns, us, ms, s, min)",
-				    k->name, value);
+				    "%s = %s: not a time such as 500ms (ns, us, ms, s, min%s)",
+				    k->name, value, p->plain_times ? "" : ", h, d");
 		return 0;
 	case PBFT_VALUE_RETENTION:
-		if (!pbft_retention_from_text(field, value))
+		if (!pbft_retention_from_text(field, value, p->plain_times))
 			return fail(p, p->line, -EINVAL,
 				    "%s = %s: neither a time such as 90min, 24h or 30d, nor forever or unset",
 				    k->name, value);
@@ -258,11 +260,12 @@ static int on_key(void *user, const char *section, const char *name,
 	return !set_value(p, k, base, value);
 }
 
-int pbft_cluster_set(struct pbft_cluster *c, const char *key, const char *value, char *err,
-		     size_t errlen)
+int pbft_cluster_set(struct pbft_cluster *c, const char *key, const char *value, u32 version,
+		     char *err, size_t errlen)
 {
 	struct parser p = {
 		.c = c, .name = "set", .err = err, .errlen = errlen, .section = SEC_CLUSTER,
+		.plain_times = !pbft_has_rule(version, TIME_GRAMMAR),
 	};
 
 	on_key(&p, NULL, key, value);
@@ -371,6 +374,21 @@ static void cut_comment(char *line)
 		}
 }
 
+/* Return the first character of @line that belongs only in a comment, or 0. */
+static u32 odd_character(const char *line)
+{
+	const u8 *p = (const u8 *)line, *end = p + strcspn(line, "#;\n");
+
+	for (size_t n; p < end; p += n) {
+		const u32 c = pbft_text_char(p, end - p, &n);
+		const bool micro = n == 2 && (c == 0xb5 || c == 0x3bc) && p[n] == 's';
+
+		if (c >= 0x80 && !micro)
+			return c;
+	}
+	return 0;
+}
+
 /* The callback through which libinih reads: copy the next line into @buf, as fgets() would. */
 static char *next_line(char *buf, int size, void *stream)
 {
@@ -400,7 +418,7 @@ static char *next_line(char *buf, int size, void *stream)
 		strcpy(buf, "\n");
 		return buf;
 	}
-	odd = pbft_text_non_ascii(start, strcspn(start, "#;\n"));
+	odd = odd_character(start);
 	if (odd) {
 		fail(p, p->line, -EINVAL,
 		     "U+%04X appears in this line: outside of comments a cluster file is ASCII",

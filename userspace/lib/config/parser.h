@@ -36,6 +36,7 @@ struct parser {
 	u32 cluster_line;	/* line number of [Cluster]; 0: not seen yet */
 	u64 seen;		/* bitmap of the keys seen in this section, by index in its table */
 	bool faults_set;
+	bool plain_times;	/* a step at a cluster version before PBFT_SINCE_TIME_GRAMMAR */
 
 	struct entry *entries;
 	u32 n_entries, cap_entries;

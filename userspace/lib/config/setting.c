@@ -46,20 +46,16 @@ u64 pbft_setting_value(const struct pbft_setting_info *k, const struct pbft_clus
 	return k->size == sizeof(u64) ? *(const u64 *)field_of(k, c) : *(const u32 *)field_of(k, c);
 }
 
-/* Other times have no hours and days, because a change must mean the same to all releases. */
-bool pbft_retention_from_text(u64 *ns, const char *text)
+/* At version 6, whole days, hours and minutes may precede a plain time, as in 1h30m0s. */
+static bool plain_retention(u64 *ns, const char *text)
 {
 	static const struct { char letter; u64 ns; } units[] = {
 		{ 'd', 24 * HOUR }, { 'h', HOUR }, { 'm', HOUR / 60 },
 	};
 	u64 rest = 0;
 
-	*ns = 0;
-	if (!strcmp(text, "unset"))
-		return true;
 	if (!*text)
 		return false;
-	/* These units may precede an ordinary time, as in 1h30m0s. */
 	for (u32 i = 0; i < ARRAY_SIZE(units); i++) {
 		const size_t n = strspn(text, "0123456789");
 
@@ -68,13 +64,21 @@ bool pbft_retention_from_text(u64 *ns, const char *text)
 		*ns += strtoull(text, NULL, 10) * units[i].ns;
 		text += n + 1;
 	}
-	if (*text && (*ns || strcmp(text, "forever")) && !pbft_time_from_text(&rest, text))
+	if (*text && (*ns || strcmp(text, "forever")) && !pbft_plain_time_from_text(&rest, text))
 		return false;
-	if (__builtin_add_overflow(*ns, rest, ns) || (*ns && *ns < HOUR / 3600))
+	return !__builtin_add_overflow(*ns, rest, ns);
+}
+
+bool pbft_retention_from_text(u64 *ns, const char *text, bool plain)
+{
+	*ns = 0;
+	if (!strcmp(text, "unset"))
+		return true;
+	if (strcmp(text, "forever") && !(plain ? plain_retention : pbft_time_from_text)(ns, text))
 		return false;
-	/* As with --retain and in etcd, 0 keeps everything. */
+	/* As in etcd, 0 keeps everything. */
 	*ns = *ns ?: PBFT_RETAIN_FOREVER;
-	return true;
+	return *ns >= HOUR / 3600;
 }
 
 const char *pbft_value_text(char text[PBFT_VALUE_TEXT_LEN], enum pbft_value_kind kind, u64 value)

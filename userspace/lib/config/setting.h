@@ -30,11 +30,12 @@ const struct pbft_setting_info *pbft_setting_by_index(enum pbft_setting which);
 
 /* Return the value of @k in @c. It must not be of the kind PBFT_VALUE_MAC. */
 u64 pbft_setting_value(const struct pbft_setting_info *k, const struct pbft_cluster *c);
+/* Parse a value of Retain. With @plain, accept only what cluster version 6 does in a step. */
+bool pbft_retention_from_text(u64 *ns, const char *text, bool plain);
 /*
  * Format @value, or the value of @k in @c, as the cluster file has it. Use the returned string:
  * @text is only a buffer, and is not written for every kind.
  */
-bool pbft_retention_from_text(u64 *ns, const char *text);
 const char *pbft_value_text(char text[PBFT_VALUE_TEXT_LEN], enum pbft_value_kind kind, u64 value);
 const char *pbft_setting_text(char text[PBFT_VALUE_TEXT_LEN], const struct pbft_setting_info *k,
 			      const struct pbft_cluster *c);

@@ -74,11 +74,12 @@ const struct pbft_step_kind *pbft_step_kind_at(size_t i);
 /* Return the cluster version that the steps of @ch need. */
 u32 pbft_change_version(const struct pbft_change *ch);
 /*
- * Apply @ch to @c at batch @seq. *@now is the configuration that takes effect at once. *@next is
- * that of the next epoch, or NULL if the change needs no new epoch.
+ * Apply @ch to @c at batch @seq, by the rules of the cluster version @version. *@now is the
+ * configuration that takes effect at once. *@next is that of the next epoch, or NULL if the change
+ * needs no new epoch.
  */
 int pbft_change_apply(const struct pbft_change *ch, const struct pbft_cluster *c, u64 seq,
-		      struct pbft_cluster **now, struct pbft_cluster **next, char *why);
+		      u32 version, struct pbft_cluster **now, struct pbft_cluster **next, char *why);
 /* Swap the ids of members @a and @b. */
 void pbft_cluster_swap(struct pbft_cluster *c, u32 a, u32 b);
 /* Return the bitmap of the voters of @c that are not voters in @other, by their ids in @c. */

@@ -299,7 +299,7 @@ int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,
 
 	if (rc)
 		return rc;
-	rc = pbft_change_apply(ch, m->now, head->seq, &now, &next, why);
+	rc = pbft_change_apply(ch, m->now, head->seq, m->version, &now, &next, why);
 	if (rc)
 		return rc;
 	rc = pbft_rules_change(&rules, m->rules, ch, why);

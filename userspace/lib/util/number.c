@@ -8,6 +8,8 @@
 #include "hex.h"
 #include "number.h"
 
+#define DECIMAL	"0123456789"
+
 /* Parse the digits at *@text, and advance it past them. */
 static bool digits(u64 *out, const char **text, unsigned int base, u64 max)
 {
@@ -39,6 +41,8 @@ bool pbft_number_from_text(u64 *out, const char *text, u64 max)
 	return digits(out, &text, base, max) && !*text;
 }
 
+/* The printer and cluster version 6 know only the first PLAIN_UNITS, which are sorted by size. */
+#define PLAIN_UNITS	5
 static const struct {
 	const char *name;
 	u64 ns;
@@ -48,19 +52,22 @@ static const struct {
 	{ "ms", 1000000ull },
 	{ "us", 1000ull },
 	{ "ns", 1ull },
+	{ "d", 24 * 3600000000000ull },
+	{ "h", 3600000000000ull },
+	{ "m", 60000000000ull },
+	{ "\u00b5s", 1000ull },		/* the micro sign */
+	{ "\u03bcs", 1000ull },		/* the Greek letter mu */
 };
 
 /*
- * Convert @text, the digits after a decimal point, to ns as a fraction of @unit. Fail if there is
- * no digit, or if the value is not a whole number of nanoseconds.
+ * Convert @text, the digits after a decimal point, to ns as a fraction of @unit. Fail if a digit
+ * does not stand for whole nanoseconds. With @plain, that holds only for the first such place.
  */
-static bool fraction(u64 *ns, const char *text, u64 unit)
+static bool fraction(u64 *ns, const char *text, u64 unit, bool plain)
 {
 	*ns = 0;
-	if (pbft_hex_digit(*text) > 9)
-		return false;
 	for (; pbft_hex_digit(*text) <= 9; text++) {
-		if (*text != '0' && unit % 10)
+		if (*text != '0' && (unit % 10 || (!unit && !plain)))
 			return false;
 		unit /= 10;
 		*ns += pbft_hex_digit(*text) * unit;
@@ -68,35 +75,52 @@ static bool fraction(u64 *ns, const char *text, u64 unit)
 	return true;
 }
 
+/*
+ * Parse a number and its unit at *@text, and advance it to the next part of a sum. A @plain part
+ * has a plain unit, and digits on both sides of a decimal point.
+ */
+static bool time_part(u64 *ns, const char **text, bool plain)
+{
+	const size_t whole = strspn(*text, DECIMAL);
+	const bool point = (*text)[whole] == '.';
+	const char *decimals = *text + whole + point, *unit;
+	const size_t places = strspn(decimals, DECIMAL);
+	u64 v = 0, part;
+	size_t len;
+
+	if (plain ? !whole || (point && !places) : !whole && !places)
+		return false;
+	if (whole && !digits(&v, text, 10, U64_MAX))
+		return false;
+	unit = decimals + places + strspn(decimals + places, " ");
+	len = strcspn(unit, DECIMAL ". ");
+	*text = unit + len + (plain ? 0 : strspn(unit + len, " "));
+	*ns = 0;
+	if (!*unit)
+		return !v && !point;	/* only a plain 0 needs no unit */
+	for (size_t i = 0; i < (plain ? PLAIN_UNITS : ARRAY_SIZE(units)); i++)
+		if (strlen(units[i].name) == len && !memcmp(unit, units[i].name, len))
+			return fraction(&part, decimals, units[i].ns, plain) &&
+			       !__builtin_mul_overflow(v, units[i].ns, ns) &&
+			       !__builtin_add_overflow(*ns, part, ns);
+	return false;
+}
+
 bool pbft_time_from_text(u64 *ns, const char *text)
 {
-	const char *point = NULL;
-	u64 v, part = 0;
+	u64 part;
 
-	if (!digits(&v, &text, 10, U64_MAX))
-		return false;
-	if (*text == '.') {
-		point = text + 1;
-		text = point + strspn(point, "0123456789");
-	}
-	while (*text == ' ')
-		text++;
-	if (!*text) {
-		*ns = 0;
-		/* A time without a unit is valid only if it is a plain 0. */
-		return !v && !point;
-	}
-	for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-		if (strcmp(text, units[i].name))
-			continue;
-		if (point && !fraction(&part, point, units[i].ns))
+	*ns = 0;
+	do {
+		if (!time_part(&part, &text, false) || __builtin_add_overflow(*ns, part, ns))
 			return false;
-		if (v > U64_MAX / units[i].ns || v * units[i].ns > U64_MAX - part)
-			return false;
-		*ns = v * units[i].ns + part;
-		return true;
-	}
-	return false;
+	} while (*text);
+	return true;
+}
+
+bool pbft_plain_time_from_text(u64 *ns, const char *text)
+{
+	return time_part(ns, &text, true) && !*text;
 }
 
 void pbft_time_to_text(char text[PBFT_TIME_TEXT_LEN], u64 ns)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Parses the command line and checks that the options are compatible. */
 #include "lib/config/cluster.h"
+#include "lib/config/setting.h"
 #include "lib/journal/file.h"
 #include "linux/pbft.h"
 #include "options.h"
@@ -212,6 +213,18 @@ static void warn_without_effect(const struct options *o, const struct command_li
 	}
 }
 
+/* Take what the setting Retain takes, or a number of hours. */
+static const char *parse_retain(void *to, const char *text)
+{
+	u64 *ns = to;
+
+	if (!pbft_retention_from_text(ns, text, false) || !*ns)
+		return parse_value(ns, text, TIME_IN(3600 * NSEC_PER_SEC, NSEC_PER_SEC, TIME_LIMIT));
+	if (*ns == PBFT_RETAIN_FOREVER)
+		*ns = 0;
+	return NULL;
+}
+
 static int replica_id(const char *self, const char *cluster_path)
 {
 	char err[1024] = "this is no id from 0 to 63, and the name of a machine needs -c";
@@ -256,7 +269,7 @@ void pbft_options_parse(struct options *o, int argc, char **argv)
 		{ "lax-key", .flag = &u->lax_key },
 		{ "sync", .parse = parse_sync, .to = &o->store },
 		{ "map-size", .number = &o->store.map_size, .range = SIZE(1 << 20, 1ull << 46), .tag = 'D' },
-		{ "retain", .number = &o->retain, .range = TIME_IN(3600 * NSEC_PER_SEC, 0, TIME_LIMIT),
+		{ "retain", .parse = parse_retain, .to = &o->retain,
 		  .given = &o->retain_given, .tag = 'M' },
 		{ "check", .flag = &o->store.check, .tag = 'D' },
 		{ "migrate", .flag = &o->store.migrate },

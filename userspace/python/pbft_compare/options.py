@@ -7,13 +7,15 @@ import os
 import re
 import shlex
 import sys
+from fractions import Fraction
 from typing import Callable, NamedTuple, NoReturn, Optional
 
 from .messages import say
 
 MACHINES_MAX = 64   # PBFT_N_MAX
 CLIENTS_MAX = 256
-SECONDS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "min": 60, "h": 3600}
+NANOSECONDS = {"ns": 1, "us": 10**3, "\u00b5s": 10**3, "\u03bcs": 10**3, "ms": 10**6, "s": 10**9,
+               "min": 60 * 10**9, "m": 60 * 10**9, "h": 3600 * 10**9, "d": 86400 * 10**9}
 BYTES = {"K": 2.0**10, "M": 2.0**20, "G": 2.0**30}
 # The title of each workload, and its options of pbft-bench. The module caches only the second.
 WORKLOADS = {"put": ("put", "-w put"),
@@ -115,9 +117,24 @@ def number(low: int, high: int) -> Callable[[str], int]:
     return parse
 
 
+def time_in(unit: str, text: str) -> float:
+    """Read a time of pbft-options(7) in the unit that a bare number has, or return NaN."""
+    part = rf"([0-9]+(?:\.[0-9]*)?|\.[0-9]+) *({'|'.join(NANOSECONDS)}) *"
+    if not re.fullmatch(f"(?:{part})+", text):
+        return quantity(text, {})
+    parts = [Fraction(count) * NANOSECONDS[name] for count, name in re.findall(part, text)]
+    exact = all(ns.denominator == 1 for ns in parts) and sum(parts) < 2**64
+    return float(sum(parts) / NANOSECONDS[unit]) if exact else math.nan
+
+
 def duration(text: str) -> float:
-    value = quantity(text, SECONDS)
+    value = time_in("s", text)
     return value if 0.1 <= value <= 3600 else refuse(text, "a time from 100ms to 1h")
+
+
+def microseconds(text: str) -> int:
+    value = time_in("us", text)
+    return math.ceil(value) if 0 <= value <= 10**6 else refuse(text, "a time from 0 to 1s")
 
 
 def size(text: str) -> int:
@@ -192,7 +209,7 @@ def parse(version: str) -> Options:
     add("-s", "--seconds", type=duration, default=2)
     add("-n", "--ops", type=number(1, 10**9))
     add("--rate", type=number(1, 10**7))
-    add("--spin", type=number(0, 10**6), default=0)
+    add("--spin", type=microseconds, default=0)
     add("--port", type=number(1, 65534), default=7100)
     add("--dir", type=directory)
     add("--journal-size", type=size, default="256M")

@@ -78,7 +78,7 @@ int validate_change(struct signing *s)
 		return failed(cmd, "a # within a word begins a comment, and could shorten a prefix: write %%23, or put a space before the comment");
 	if (pbft_change_verify(ch, c, why))
 		return failed(cmd, "%s, according to the cluster file; if that file is out of date, \"pbftctl members\" updates it", why);
-	if (pbft_change_apply(ch, c, 1, &now, &next, why))
+	if (pbft_change_apply(ch, c, 1, PBFT_CLUSTER_VERSION_MAX, &now, &next, why))
 		return failed(cmd, "%s%s", why, remedy(why));
 	s->after = now;
 	warn_of_overrides(cmd, ch);

@@ -152,6 +152,16 @@ static int add_endpoint(struct composer *w, const char *word)
 }
 
 /* @next is the word after @word, or NULL. */
+/* A change is ASCII, so write microseconds as "us". */
+static char *without_micro(char *word)
+{
+	for (char *at; (at = strstr(word, "\u00b5s") ?: strstr(word, "\u03bcs"));) {
+		*at = 'u';
+		memmove(at + 1, at + 2, strlen(at + 1));
+	}
+	return word;
+}
+
 static int add_setting(struct composer *w, const char *word, const char *next)
 {
 	char name[64];
@@ -164,7 +174,7 @@ static int add_setting(struct composer *w, const char *word, const char *next)
 		suggest(&s, k->name);
 	/* The parser of the cluster file explains a wrong case, and all wrong values. */
 	if (!strchr(word, '=') || (s.best && !s.distance))
-		return add_word(w, word);
+		return add_word(w, without_micro(strdupa(word)));
 	return failed(w->cmd, "set: unknown key %s in [Cluster]%s; \"pbftctl help settings\" lists the keys",
 		      name, did_you_mean(&s));
 }
@@ -233,7 +243,7 @@ static bool applies(const char *text, size_t len, const struct pbft_cluster *c)
 	char why[PBFT_REFUSAL_MAX];
 	struct pbft_change ch;
 	const bool valid = !pbft_change_parse(&ch, text, len, why) &&
-			   !pbft_change_apply(&ch, c, 1, &now, &next, why);
+			   !pbft_change_apply(&ch, c, 1, PBFT_CLUSTER_VERSION_MAX, &now, &next, why);
 
 	pbft_change_free(&ch);
 	if (valid) {

@@ -55,7 +55,8 @@ static int run(const struct command *cmd, int argc, char **argv)
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), replicas, 1, PBFT_N_MAX) ?:
 		 find_cluster(cmd, &c, path) ?: take_keys(cmd, &c, &admins, replicas);
 
-	if (!rc && approvals && pbft_cluster_set(&c, "Approvals", approvals, NULL, 0))
+	if (!rc && approvals &&
+	    pbft_cluster_set(&c, "Approvals", approvals, PBFT_CLUSTER_VERSION_MAX, NULL, 0))
 		rc = usage_error(cmd, "--approvals %s: not a number", approvals);
 	if (!rc && pbft_cluster_copy(&checked, &c, why, sizeof(why)))
 		rc = failed(cmd, "%s", why);

@@ -408,7 +408,8 @@ static bool lowers_mtu(const struct connection *t, const struct pbft_change *ch,
 	if (t->dry_run || ch->n_steps != 1 || ch->steps->kind != pbft_step_kind("set") ||
 	    pbft_change_verify(ch, &t->file, why))
 		return false;
-	if (pbft_change_apply(ch, &t->file, 1, &then->now, &then->next, why))
+	if (pbft_change_apply(ch, &t->file, 1, PBFT_CLUSTER_VERSION_MAX, &then->now, &then->next,
+			      why))
 		*then = (struct pbft_members){ 0 };
 	return then->next && then->next->mtu < t->file.mtu;
 }
