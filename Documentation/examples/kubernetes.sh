@@ -45,15 +45,11 @@ restart_replicas()
 	done
 )
 
-# manifest: print kpbft.yaml as UTF-8 with plain line ends, however an editor has saved it
+# manifest: print kpbft.yaml without a byte-order mark, CRs and trailing blanks
 manifest()
 (
-	case $(od -An -N2 -tx1 kpbft.yaml) in
-	' ff fe' | ' fe ff') encoding=UTF-16 ;;
-	*) encoding=UTF-8 ;;
-	esac
-	text=$(iconv -f $encoding -t UTF-8 kpbft.yaml) || {
-		echo "kpbft.yaml must exist, and be text in UTF-8 or UTF-16" >&2
+	text=$(iconv -f UTF-8 -t UTF-8 kpbft.yaml) || {
+		echo 'kpbft.yaml must exist, and be UTF-8; convert UTF-16 with "iconv -f UTF-16 -t UTF-8"' >&2
 		exit 1
 	}
 	printf '%s\n' "$text" | LC_ALL=C sed '1s/^\xef\xbb\xbf//; s/[[:space:]]*$//'

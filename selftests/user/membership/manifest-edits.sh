@@ -28,7 +28,7 @@ refused()
 	cp kpbft.yaml before && ! "$@" 2>err && grep -q "$cause" err && cmp -s before kpbft.yaml
 }
 
-for form in plain crlf blanks unterminated bom utf16 everything; do
+for form in plain crlf blanks unterminated bom everything; do
 	cp "$original" kpbft.yaml
 	check_is "$form: the replicas are listed" "$(saved $form list_replicas | xargs)" \
 		'pbft-0 pbft-1 pbft-2 pbft-3'
@@ -53,4 +53,6 @@ sed -i '/^#/d' kpbft.yaml
 check "a file without its comments gets no budget" refused '# Begin REPLICA' fit_budget
 printf '# caf\351\n' >>kpbft.yaml
 check "a file in another encoding is left alone" refused UTF-8 set_image example/new:2
+cp "$original" kpbft.yaml && saved utf16 true
+check "UTF-16 is refused with the command" refused "iconv -f UTF-16" set_image example/new:2
 done_testing

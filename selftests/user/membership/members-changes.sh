@@ -49,8 +49,8 @@ check "a change that was edited after signing is refused" \
 	says 'does not match the text of this change' submit forged
 submit one --dry-run && members >out
 check "a dry run changes nothing" grep -q 'change 0' out
-{ echo '# geprüft'; cat one; } | sed 's/$/\r/' | iconv -f utf-8 -t utf-16 >mailed
-check "a signed change is accepted, even as UTF-16 with CRLF" submit mailed
+{ printf '\357\273\277# geprüft\n'; cat one; } | sed 's/$/\r/' >mailed
+check "a signed change is accepted, even with a BOM and CRLF" submit mailed
 [ "$(kv 110 get before)" = 1 ]
 ok $? "the new client is served, with no restart"
 client_conf=old.conf check "the revoked client gets an error" says 'this client was revoked' kv 101 call x

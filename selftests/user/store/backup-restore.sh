@@ -79,9 +79,9 @@ printf '%s\n' '{"key":"a","value":"1","value":"2"}' >edited
 check "a JSON record with a repeated field is refused" fails 2 'field twice' kv 100 load edited
 check "no refused load has stored anything" has /dev/null
 
-{ printf '\377\376' && sed 's/$/\r/' backup | iconv -f UTF-8 -t UTF-16LE; } | kv 100 load - >out &&
+{ printf '\357\273\277' && sed 's/$/\r/' backup; } | kv 100 load - >out &&
 	has expected
-ok $? "a backup is restored from a pipe, also as UTF-16 with CR LF"
+ok $? "a backup is restored from a pipe, also with a BOM and CR LF"
 
 empty_cluster
 kv 100 put "$(printf '\357\273\277key')" 1

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Cluster files, keys, tables and lists must be read identically in all common encodings and
-# line endings. An unreadable file is refused with the cause, and nothing is stored. With -0
-# every byte is significant.
+# Cluster files, keys, bundles, tables and lists must be read identically with a byte-order mark,
+# CR LF or no last newline. An unreadable file is refused with the cause, and nothing is stored.
+# With -0 every byte is significant.
 # shellcheck disable=SC2317,SC2086,SC2094,SC2119 # called by name; an option may be none
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../lib.sh"
@@ -28,6 +28,14 @@ marked()
 {
 	printf %s "$bom" && cat
 }
+unterminated()
+{
+	head -c -1
+}
+everything()
+{
+	crlf | unterminated | marked
+}
 blanks()
 {
 	sed "s/ = /$nbsp= $nbsp/; s/\$/ $nbsp/; s/^\$/ /"
@@ -37,7 +45,7 @@ new_cluster
 "$bin/pbftctl" check cluster.conf >plain
 public=$("$bin/pbftctl" pubkey keys/client-100.key)
 mkdir saved
-for form in utf16 utf16be crlf mac marked blanks; do
+for form in crlf marked unterminated everything; do
 	$form <cluster.conf >saved/cluster.conf
 	(cd saved && "$bin/pbftctl" check cluster.conf) | cmp -s - plain
 	ok $? "a cluster file is read in the form $form"
@@ -52,6 +60,22 @@ refused()
 	"$bin/pbftctl" check "$1" >out 2>&1 && return 1
 	grep -q -- "$2" out || { sed 's/^/# /' out && return 1; }
 }
+"$bin/pbftctl" init 127.0.0.1:1 127.0.0.1:2 127.0.0.1:3 127.0.0.1:4 -o made >out
+set -- made/*/client*.bundle made/client*.bundle
+[ -f "$1" ] || shift
+everything <"$1" >saved/bundle
+check "a bundle is read in the form everything" "$bin/pbftctl" join saved/bundle --dir joined
+for row in 'utf16 iconv -f UTF-16 -t' 'utf16be iconv -f UTF-16 -t' 'mac bare CR' 'blanks U+00A0\|no-break'; do
+	form=${row%% *} cause=${row#* }
+	$form <cluster.conf >saved/cluster.conf
+	check "a cluster file in the form $form is refused with the cause" refused saved/cluster.conf "$cause"
+	{ echo '# a comment' && cat keys/client-100.key; } | $form >saved/key
+	! "$bin/pbftctl" pubkey saved/key >out 2>&1 && grep -q -- "$cause" out
+	ok $? "so is a key"
+	$form <"$1" >saved/bundle
+	! "$bin/pbftctl" join saved/bundle --dir joined >out 2>&1 && grep -q -- "$cause" out
+	ok $? "and a bundle"
+done
 sed 's/^Id = \(.*\)/Id = “\1”/' cluster.conf >quotes.conf
 check "a typographic quotation mark is named in the error" refused quotes.conf U+201C
 iconv -f UTF-8 -t UTF-16LE cluster.conf >unmarked.conf
@@ -72,7 +96,7 @@ clear_store()
 	done
 }
 
-# loads FORM: convert the table of records and the list of keys with the filter FORM, such as utf16.
+# loads FORM: convert the table of records and the list of keys with the filter FORM, such as crlf.
 # Succeed if pbft-kv still reads the same records and keys from them.
 loads()
 {
@@ -84,7 +108,7 @@ trailing()
 {
 	if grep -q '	'; then cat table; else sed "s/\$/ $nbsp/" list; fi
 }
-for form in cat utf16 utf16be crlf mac marked trailing; do
+for form in cat crlf marked unterminated everything trailing; do
 	check "a table and a list of keys are read in the form $form" loads $form
 done
 
@@ -93,10 +117,11 @@ iconv -f UTF-8 -t UTF-16LE table >saved/table
 kv 100 load saved/table >out 2>&1
 [ $? = 2 ] && grep -q UTF-16 out && [ -z "$(kv 100 list)" ]
 ok $? "a table in unmarked UTF-16 is refused, and nothing is stored"
-utf16 <table | head -c 21 >saved/table
-kv 100 load saved/table >out 2>&1
-[ $? = 2 ] && grep -q UTF-16 out && [ -z "$(kv 100 list)" ]
-ok $? "a truncated table in UTF-16 is refused, and nothing is stored"
+for row in 'utf16 iconv -f UTF-16 -t' 'mac bare CR'; do
+	${row%% *} <table | kv 100 load - >out 2>&1
+	[ $? = 2 ] && grep -q -- "${row#* }" out && [ -z "$(kv 100 list)" ]
+	ok $? "a table in the form ${row%% *} is refused with the cause, and nothing is stored"
+done
 
 # same FILE [OPTION]: succeed if loading the file and dumping the store reproduces it byte for byte
 same()

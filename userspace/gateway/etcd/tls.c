@@ -145,7 +145,8 @@ static bool is_text(const char *file)
 		;
 	fclose(f);
 	if (!c)
-		report_error("%s: cannot load it: it has UTF-16 or binary data; save it as PEM in ASCII", file);
+		report_error("%s: cannot load it: it has UTF-16 or binary data; save it as PEM in ASCII, for example with \"iconv -f UTF-16 -t UTF-8\"",
+			     file);
 	return c;
 }
 

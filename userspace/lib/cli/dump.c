@@ -9,6 +9,7 @@
 #include "dump.h"
 #include "cli.h"
 #include "lib/util/hex.h"
+#include "lib/util/text.h"
 
 /* Report at most this many of the keys that could not be dumped completely. */
 #define REPORT_MAX	20
@@ -49,8 +50,7 @@ void dump_incomplete(struct dump *d, const void *key, u32 klen, const char *why)
 
 static bool begins_with_bom(const u8 *key, u32 klen)
 {
-	return (klen >= 2 && (!memcmp(key, "\xff\xfe", 2) || !memcmp(key, "\xfe\xff", 2))) ||
-	       (klen >= 3 && !memcmp(key, "\xef\xbb\xbf", 3));
+	return pbft_text_bom(key, klen) || pbft_text_refusal(key, klen < 2 ? 0 : 2);
 }
 
 /* Return why pbft-kv load would not read this record back unchanged, or NULL if it would. */

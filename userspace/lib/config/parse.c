@@ -452,12 +452,15 @@ int pbft_cluster_parse(struct pbft_cluster *c, const char *name,
 		.errlen = errlen,
 	};
 	char *plain = strdup(text);
+	const char *wrong;
 	int bad;
 
 	memset(c, 0, sizeof(*c));
 	if (!plain)
 		return fail(&p, 0, -ENOMEM, "out of memory");
-	pbft_text_normalize(plain);
+	wrong = pbft_text_plain(plain, strlen(plain));
+	if (wrong)
+		fail(&p, 0, -EINVAL, "%s", wrong);
 	p.text = plain;
 	pbft_config_default(&c->cfg);
 	c->cfg.epoch = 1;

@@ -121,6 +121,8 @@ static const char *parse_file(char *text, u8 key[32])
 		line = strip(line);
 		if (!*line)
 			continue;
+		if (pbft_text_non_ascii(line, strlen(line)))
+			return "has a character that is not ASCII, such as a no-break space";
 		if (found)
 			return "has more than one line";
 		if (!pbft_key_from_text(key, line))
@@ -154,15 +156,8 @@ static ssize_t read_all(int fd, u8 *buf, size_t cap)
  */
 static const char *decode(u8 *text, size_t len, u8 key[32])
 {
-	const char *wrong = pbft_text_utf8(&text, &len);
+	const char *wrong = pbft_text_plain((char *)text, len) ?: parse_file((char *)text, key);
 
-	text[len] = '\0';
-	if (!wrong && strlen((char *)text) != len)
-		wrong = "is not text";
-	if (!wrong) {
-		pbft_text_normalize((char *)text);
-		wrong = parse_file((char *)text, key);
-	}
 	explicit_bzero(text, len);
 	free(text);
 	return wrong;

@@ -46,15 +46,12 @@ int pbft_file_text(const char *path, size_t max, char **text, char *err, size_t 
 		snprintf(err, errlen, "%s: %s", path, strerror(-rc));
 	if (rc)
 		return rc;
-	wrong = pbft_text_utf8(&data, &len);
-	if (!wrong && memchr(data, 0, len))
-		wrong = "contains a zero byte";
+	wrong = pbft_text_plain((char *)data, len);
 	if (wrong) {
 		snprintf(err, errlen, "%s: %s", path, wrong);
 		free(data);
 		return -EINVAL;
 	}
-	data[len] = 0;
 	*text = (char *)data;
 	return 0;
 }

@@ -12,7 +12,7 @@
  * contents. Return -EFBIG if the file has more than @max bytes.
  */
 int pbft_file_read(const char *path, size_t max, u8 **data, size_t *len);
-/* Read a text file and convert it to UTF-8. The error message in @err names the file. */
+/* Read a file through pbft_text_plain(). The error message in @err names the file. */
 int pbft_file_text(const char *path, size_t max, char **text, char *err, size_t errlen);
 
 enum {

@@ -1,40 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/*
- * Normalizes text that an editor has saved with a byte-order mark, in UTF-16, with another system's
- * line ends, or with Unicode spaces.
- */
+/* Text files are UTF-8. They may have a byte-order mark and CR LF, and lack the last newline. */
 #ifndef PBFT_LIB_UTIL_TEXT_H
 #define PBFT_LIB_UTIL_TEXT_H
 
 #include <linux/types.h>
 
-/*
- * If *@data starts with a UTF-8 or UTF-16 byte-order mark, convert it to UTF-8 without the mark.
- * Leave other data unchanged. *@data is malloc'd, has *@len bytes, and may be replaced. Return
- * NULL, or an error message of the form "is ...", to be printed after the file's name.
- */
-const char *pbft_text_utf8(u8 **data, size_t *len);
+/* Like the other refusals here, this is printed after the file's name. */
+#define PBFT_TEXT_BARE_CR	"has lines that end with a bare CR: convert it with \"tr '\\r' '\\n'\""
 
+/* Return a refusal if the file that begins with @head is UTF-16 or UTF-32, and otherwise NULL. */
+const char *pbft_text_refusal(const void *head, size_t len);
+/* Return the length of the UTF-8 byte-order mark with which @head begins, or 0. */
+size_t pbft_text_bom(const void *head, size_t len);
 /*
- * The line-end convention of a file with one record per line. It is determined for the whole file,
- * because a CR before one LF may be the last byte of a record's value.
+ * Make a string of the whole file @text, which has @len bytes and room for a NUL. Remove a
+ * byte-order mark and the CRs that end lines. Return NULL, or a refusal.
  */
-enum pbft_line_ends {
-	PBFT_LINES_LF,		/* lines end with LF, or there is one line without an end */
-	PBFT_LINES_CRLF,	/* every line ends with CRLF */
-	PBFT_LINES_CR,		/* several lines end with CR, and there is no LF */
-	PBFT_LINES_MIXED,	/* some lines end with CRLF, and the others with a bare LF */
-};
-
-enum pbft_line_ends pbft_text_line_ends(const u8 *data, size_t len);
-/* Convert the line ends in @data to LF, if @ends says that they are CRLF or CR. */
-void pbft_text_unify_lines(u8 *data, size_t *len, enum pbft_line_ends ends);
-
-/*
- * For settings and keys, which are ASCII: convert line ends to LF and Unicode spaces to ' ', and
- * remove zero-width characters. This works in place on the NUL-terminated @text.
- */
-void pbft_text_normalize(char *text);
+const char *pbft_text_plain(char *text, size_t len);
+/* Is @c a space, soft hyphen, joiner, direction mark or byte-order mark beyond ASCII? */
+bool pbft_text_is_invisible(u32 c);
 /* Trim spaces of all kinds from both ends. Return true if there were any. */
 bool pbft_text_trim(const u8 **text, u32 *len);
 /* Decode the character at @p and set *@len to its length. An invalid byte counts as a character. */

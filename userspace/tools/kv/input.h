@@ -12,7 +12,8 @@ struct input {
 	const char *path;
 	FILE *file;		/* the file itself, or a temporary copy */
 	off_t start;
-	const char *advice;
+	/* This is a property of the whole file, because a value may end with a CR. */
+	enum { LINES_LF, LINES_CRLF, LINES_MIXED } ends;
 };
 
 /* Functions that return bool report the cause before they return false. */
@@ -25,11 +26,11 @@ bool input_rewind(struct input *in);
 bool input_good(const struct input *in);
 /* Copy at most @size bytes from the start of the file to @out. Return their number, or -1. */
 ssize_t input_head(struct input *in, u8 *out, size_t size);
-/* Remove a byte-order mark, and convert UTF-16 to UTF-8. @advice is appended to any error. */
-bool input_decode(struct input *in, const char *advice);
-bool input_line_ends(struct input *in, enum pbft_line_ends *ends);
-/* Convert line ends of the kind @ends to LF. */
-bool input_unify_lines(struct input *in, enum pbft_line_ends ends);
+/*
+ * Skip a byte-order mark from now on, and set @in->ends. If all lines end with CR LF, input_field()
+ * drops the CR. @advice is appended to the refusal of a file that is no such text.
+ */
+bool input_as_text(struct input *in, const char *advice);
 
 /*
  * Read up to and including the byte @end, and store at most @size of the preceding bytes in @out.

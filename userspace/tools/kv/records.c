@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads records from files: KEY tab VALUE lines, NUL-separated pairs, or keys alone. Text is first
- * normalized: a byte-order mark is removed, and UTF-16 and foreign line ends are converted.
- * NUL-separated pairs are read unchanged.
+ * Reads records from files: KEY tab VALUE lines, NUL-separated pairs, or keys alone. Text loses a
+ * byte-order mark and the CRs of its line ends. NUL-separated pairs are read unchanged.
  */
 #include <sys/stat.h>
 
@@ -235,42 +234,6 @@ static bool check_all(struct records *r)
 	return records_rewind(r);
 }
 
-/* Return true if every CR-terminated line contains a tab. */
-static bool all_have_tabs(struct input *in)
-{
-	bool terminated;
-
-	while (input_peek(in) != EOF) {
-		const size_t len = input_field(in, '\r', line, sizeof(line), &terminated);
-
-		if (!memchr(line, '\t', min(len, sizeof(line))))
-			return false;
-	}
-	return true;
-}
-
-/* Convert the line ends to LF. @tabs is set if every line should contain a tab. */
-static bool unify_lines(struct input *in, bool tabs)
-{
-	enum pbft_line_ends ends;
-
-	if (!input_line_ends(in, &ends))
-		return false;
-	/*
-	 * If records must contain a tab, treat bare CRs as line ends only if every resulting line
-	 * has a tab. Otherwise the CRs are part of a value.
-	 */
-	if (ends == PBFT_LINES_CR && tabs && !all_have_tabs(in))
-		ends = PBFT_LINES_LF;
-	if (ends == PBFT_LINES_MIXED)
-		report_error("%s: some lines end with CR LF, others with LF: the CRs are kept as part of the data",
-			     in->path);
-	if (ends == PBFT_LINES_CR)
-		report_error("%s: the lines end with CR, which is treated as a newline", in->path);
-	return input_rewind(in) &&
-	       (ends == PBFT_LINES_LF || ends == PBFT_LINES_MIXED || input_unify_lines(in, ends));
-}
-
 /*
  * Is the file JSON? A leading '{' is not enough, because a key may begin with it too. The other
  * formats separate key and value by a NUL or a tab. So the file counts as JSON only if its start
@@ -296,7 +259,7 @@ bool records_open(struct records *r, const char *path, enum records_kind kind, s
 		.only_backup = kind == RECORDS_BACKUP,
 	};
 	if (!input_open(&r->in, path) ||
-	    (!r->nul && !input_decode(&r->in, "; with -0 its bytes are taken as they are")))
+	    (!r->nul && !input_as_text(&r->in, "; with -0 its bytes are taken as they are")))
 		return false;
 	if (kind == RECORDS_TABLE)
 		r->parse = is_json(r) ? records_parse_json : t->nul ? parse_pair : parse_line;
@@ -304,7 +267,10 @@ bool records_open(struct records *r, const char *path, enum records_kind kind, s
 		r->parse = records_parse_json;
 	else
 		r->parse = kind == RECORDS_DPKG ? records_parse_dpkg : parse_key;
-	return (r->nul || unify_lines(&r->in, r->parse == parse_line)) && check_all(r);
+	if (r->in.ends == LINES_MIXED && r->parse != records_parse_json)
+		report_error("%s: some lines end with CR LF, others with LF: the CRs are kept as part of the data",
+			     path);
+	return check_all(r);
 }
 
 void records_close(struct records *r)
@@ -314,8 +280,6 @@ void records_close(struct records *r)
 
 bool records_may_append(const char *path, bool nul, bool *cut)
 {
-	enum pbft_line_ends ends = PBFT_LINES_LF;
-	u8 head[2] = { 0 };
 	struct input in;
 	struct stat st;
 	bool good;
@@ -323,11 +287,10 @@ bool records_may_append(const char *path, bool nul, bool *cut)
 	*cut = false;
 	if (stat(path, &st) || !S_ISREG(st.st_mode) || !st.st_size)
 		return true;
-	good = input_open(&in, path) &&
-	       (nul || (input_head(&in, head, sizeof(head)) >= 0 && input_line_ends(&in, &ends)));
+	good = input_open(&in, path) && (nul || input_as_text(&in, ""));
 	*cut = good && !fseeko(in.file, -1, SEEK_END) && getc(in.file) != (nul ? '\0' : '\n');
-	if (good && ((head[0] >= 0xfe && (head[0] ^ head[1]) == 1) || ends == PBFT_LINES_CRLF)) {
-		report_error("%s: cannot append to this --acked file, because it is UTF-16 or its lines end with CR LF: use a new file",
+	if (good && in.ends == LINES_CRLF) {
+		report_error("%s: cannot append to this --acked file, because its lines end with CR LF: use a new file",
 			     path);
 		good = false;
 	}

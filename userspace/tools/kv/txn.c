@@ -207,15 +207,9 @@ static bool parse(struct parser *p, char *text, size_t len)
 {
 	char *next;
 
-	if (memchr(text, 0, len)) {
-		report_error("%s is not text: it has a zero byte; write that as \\x00", p->path);
-		return false;
-	}
 	for (char *line = text; line < text + len; line = next + 1) {
 		next = strchrnul(line, '\n');
 		*next = 0;
-		if (next > line && next[-1] == '\r')
-			next[-1] = ' ';
 		p->at = line;
 		p->has_keywords |= parse_keyword(p) >= 0;
 	}
@@ -233,18 +227,19 @@ static bool parse(struct parser *p, char *text, size_t len)
 
 static ssize_t read_text(const char *path, char *text)
 {
-	enum pbft_line_ends ends;
+	const char *wrong;
 	struct input in;
 	ssize_t len = -1;
 
-	if (input_open(&in, path) && input_decode(&in, "") && input_line_ends(&in, &ends) &&
-	    input_unify_lines(&in, ends))
+	if (input_open(&in, path))
 		len = input_head(&in, (u8 *)text, TEXT_MAX + 1);
 	input_close(&in);
-	if (len <= TEXT_MAX)
-		return len;
-	report_error("%s: %s", path, pbft_mvcc_strerror(PBFT_MVCC_TOO_LARGE));
-	return -1;
+	if (len < 0)
+		return -1;
+	wrong = len > TEXT_MAX ? pbft_mvcc_strerror(PBFT_MVCC_TOO_LARGE) : pbft_text_plain(text, len);
+	if (wrong)
+		report_error("%s: %s", path, wrong);
+	return wrong ? -1 : (ssize_t)strlen(text);
 }
 
 static void print_outcome(const struct pbft_mvcc_response *res)

@@ -213,6 +213,21 @@ static int find_bundle(const struct command *cmd, char *text, const char *path)
 		      failed(cmd, "%s is not a bundle, whose first line begins with \"" MARK "1\"; " WHAT_IS_IT, path);
 }
 
+/* Mail and chat programs insert Unicode spaces, which would hide a line or end the bundle early. */
+static int check_spaces(const struct command *cmd, const char *text, const char *path)
+{
+	for (u32 number = 1; *text; number++) {
+		const size_t len = strcspn(text, "\n");
+		const u32 odd = pbft_text_non_ascii(text, len);
+
+		if (pbft_text_is_invisible(odd))
+			return failed(cmd, "%s:%u: the invisible character U+%04X appears in this line: remove it, or copy the bundle as a file",
+				      path, number, odd);
+		text += len + !!text[len];
+	}
+	return 0;
+}
+
 int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
 {
 	char err[512], sum[17], want[17];
@@ -220,8 +235,8 @@ int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
 	memset(b, 0, sizeof(*b));
 	if (pbft_file_text(path, BUNDLE_MAX, &b->text, err, sizeof(err)))
 		return failed(cmd, "%s; " WHAT_IS_IT, err);
-	pbft_text_normalize(b->text);
-	if (take_dates(cmd, b, path) || find_bundle(cmd, b->text, path))
+	if (check_spaces(cmd, b->text, path) || take_dates(cmd, b, path) ||
+	    find_bundle(cmd, b->text, path))
 		return EXIT_FAILED;
 	if (!parse_head(b, sum))
 		return failed(cmd, "%s: the bundle is damaged: its lines Role, Key, Service, Snapshot and Checksum are malformed or incomplete",

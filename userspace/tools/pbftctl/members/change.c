@@ -5,7 +5,6 @@
 
 #include "tools/pbftctl/common/daemons.h"
 #include "tools/pbftctl/config/directory.h"
-#include "lib/util/text.h"
 #include "lib/util/file.h"
 #include "change.h"
 #include "lib/membership/members.h"
@@ -24,7 +23,6 @@ int load_change(const struct command *cmd, struct pbft_change *ch, struct key_pr
 
 	if (pbft_file_text(strcmp(path, "-") ? path : "/dev/stdin", 1 << 20, &text, err, sizeof(err)))
 		return failed(cmd, "%s%s", err, pbft_step_kind(path) ? "; this command takes a file, and pbftctl apply takes steps" : "");
-	pbft_text_normalize(text);
 	key_proofs_parse(proofs, text);
 	rc = pbft_change_parse(ch, text, strlen(text), err);
 	free(text);
