@@ -337,16 +337,18 @@ static void epoch_certs(void)
 /* Return the time that the step sets at @version, or 0 if the step is refused with exactly @why. */
 static u64 time_set(u32 version, const char *steps, const char *why)
 {
-	u64 ns = 0;
+	char said[PBFT_REFUSAL_MAX] = "";
+	struct pbft_change ch;
 
 	begin(NULL);
 	m.version = version;
 	if (change(steps))
-		ns = m.next ? m.next->cfg.t_max : m.now->retain;
-	else if (PBFT_MEMBERS_HEAD + strlen(why) != (size_t)result_len ||
-		 memcmp(result.body, why, strlen(why)))
-		ns = U64_MAX;
-	return ns;
+		return m.next ? m.next->cfg.t_max : m.now->retain;
+	/* The result has no text, so find the reason as pbftctl does. */
+	if (!pbft_change_parse(&ch, (char *)next_op.body, next_op_len - PBFT_MEMBERS_HEAD, said))
+		pbft_members_change(&m, &ch, &head, said);
+	pbft_change_free(&ch);
+	return strcmp(said, why) ? U64_MAX : 0;
 }
 
 static void times_in_steps(void)
