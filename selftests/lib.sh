@@ -287,19 +287,13 @@ make_net()
 
 # make_conf N [Key=Value...]: create the cluster file $CONF and the key directory $KEYS, for
 # replicas 0..N-1 and the clients $CLIENTS. The cluster has these settings, and otherwise those of
-# pbftctl init.
-make_conf()
-{
-	# shellcheck disable=SC2046 # no setting has a space
-	old_conf "$@" $(other_init_settings "$@")
-}
-
-# old_conf N [Key=Value...]: the same with the defaults of genconf, which the first release has too.
+# genconf and init.
 # The default Heartbeat is long, so that idle replicas stay at one sequence number long enough to be
 # compared. The default StatusInterval limits the cluster to 1000 STATUS messages a second, because
 # an overloaded emulator that drops some would trigger retransmissions and never catch up.
-old_conf()
+make_conf()
 {
+	BARE_DAEMON=
 	count=$1
 	shift
 	case "$*" in
@@ -325,6 +319,15 @@ old_conf()
 	KEYS=$T/$NAME.keys
 	pbftctl genconf --replica "${reps#,}" --clients "$CLIENTS" --keys "$KEYS" "$@" >"$CONF" ||
 		bail "genconf"
+}
+
+# plain_conf N [Key=Value...]: the same with the defaults of pbft-cluster(5), and with daemons that get
+# neither the cluster file nor the key
+plain_conf()
+{
+	# shellcheck disable=SC2046 # no setting has a space
+	make_conf "$@" $(plain_settings "$@")
+	BARE_DAEMON=1
 }
 
 # Give the cluster file of make_conf an administrator, whose key is $T/admin.
@@ -354,22 +357,25 @@ kernel_setconf()
 	in_ns "$id" pbftctl setconf "$NAME" "$CONF" --key "$KEYS/replica-$id.key" "$@"
 }
 
-# kernel_up I [OPTION...]: bring up the kernel instance of replica I
+# kernel_up I [OPTION...]: bring up the kernel instance of replica I. Like the replicas below, it has
+# a journal only if an option is about that.
 kernel_up()
 {
 	id=$1
 	shift
-	in_ns "$id" pbftctl up "$NAME" "$@"
+	# shellcheck disable=SC2046 # one option or none
+	in_ns "$id" pbftctl up "$NAME" --plaintext $(no_journal "$@") "$@"
 }
 
 # run_daemon I COMMAND...: start this pbftd command for kernel replica I, and store its pid in
-# DAEMON_I. State format 2 needs the cluster file and the key, which pbft@.service passes too. With
-# format 1 the daemon runs without them, as in the first release.
+# DAEMON_I. It gets the cluster file and the key, as from pbft@.service, unless $BARE_DAEMON is set.
 run_daemon()
 {
 	daemon_of=$1
 	shift
-	! grep -q '^StateFormat = 2' "$CONF" || set -- "$@" -c "$CONF" -k "$KEYS/replica-$daemon_of.key"
+	# shellcheck disable=SC2046 # one option or none
+	[ -n "${BARE_DAEMON-}" ] ||
+		set -- "$@" -c "$CONF" -k "$KEYS/replica-$daemon_of.key" $(no_journal "$@")
 	background "pbftd-$NAME-$daemon_of" ip netns exec "$NS$daemon_of" "$@" -i "$NAME"
 	eval "DAEMON_$daemon_of=$PID"
 }
@@ -393,10 +399,11 @@ start_user()
 {
 	id=$1
 	shift
-	# shellcheck disable=SC2086 # options without blanks in them
+	# shellcheck disable=SC2046,SC2086 # options without blanks in them
+	set -- ${PBFTD_OPTIONS:-} "$@" $(no_journal ${PBFTD_OPTIONS:-} "$@")
 	background "pbftd-$NAME-$id" ip netns exec "$NS$id" \
 		pbftd --userspace -c "$CONF" -k "$KEYS/replica-$id.key" --self "$id" \
-		--db "$T/$NAME-db$id" --status "$T/$NAME-status$id" ${PBFTD_OPTIONS:-} "$@"
+		--db "$T/$NAME-db$id" --status "$T/$NAME-status$id" "$@"
 	eval "DAEMON_$id=$PID"
 }
 

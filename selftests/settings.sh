@@ -2,17 +2,25 @@
 # shellcheck shell=sh
 # settings.sh: the settings of the tests' clusters, for kernel and userspace replicas alike.
 
-# What pbftctl init sets, unlike genconf. user/tools/init-settings.sh checks that this is complete.
-init_settings='ReadOnly=yes StateFormat=2 Encrypt=yes Mac=hmac(sha256) BatchBytes=65536
-	InlineMax=16384 CheckpointInterval=128'
-
-# other_init_settings [KEY=VALUE...]: print the settings that init adds to these
-other_init_settings()
+# plain_settings [KEY=VALUE...]: print the settings that undo the other presets of genconf. The cluster
+# then has the defaults of pbft-cluster(5): SipHash, plaintext, ordered reads and small batches.
+plain_settings()
 {
-	for setting in $init_settings; do
-		case "${setting%=*}: $*" in
-		*" ${setting%=*}="* | InlineMax:*" BatchBytes="* | CheckpointInterval:*" Window="*) ;;
+	for setting in ReadOnly=no Encrypt=no Mac=siphash128 BatchBytes=32768 InlineMax=1024 \
+		CheckpointInterval=64; do
+		case " $*" in
+		*" ${setting%=*}="*) ;;
 		*) echo "$setting" ;;
 		esac
 	done
+}
+
+# no_journal [OPTION...]: print the option that turns the default journal off, unless one of these
+# is about the journal. Most tests would only wait for its 256 MB and its flushes.
+no_journal()
+{
+	case " $*" in
+	*" --journal"*) ;;
+	*) echo --journal-mode=none ;;
+	esac
 }

@@ -183,6 +183,8 @@ store_daemon()
 {
 	id=$1
 	shift
+	# shellcheck disable=SC2046 # one option or none
+	set -- "$@" $(no_journal "$@")
 	start_daemon_of "$id" --db "$T/$NAME-db$id" -c "$CONF" -k "$KEYS/replica-$id.key" \
 		$DAEMON_OPTIONS "$@"
 }
@@ -217,7 +219,7 @@ cluster()
 	*" $NAME "*) security='Mac=hmac(sha256) Encrypt=yes' ;;
 	*) security=Mac=$MAC ;;
 	esac
-	old_conf $N $security Heartbeat=600s StatusInterval=2s Timeout=30s $SET
+	plain_conf $N $security Heartbeat=600s StatusInterval=2s Timeout=30s $SET
 	[ -z "$ROLES" ] || add_admin
 	case $1 in
 	k) each kernel_null "$2"; each kernel_first ;;

@@ -101,6 +101,11 @@ class Servers:
         self.wait_for(log, lambda: text in (self.dir / log).read_text())
 
 
+# The defaults of pbft-cluster(5), where genconf would write other values.
+FILE_DEFAULTS = {"ReadOnly": "no", "Encrypt": "no", "Mac": "siphash128", "BatchBytes": "32768",
+                 "InlineMax": "1024", "CheckpointInterval": "64"}
+
+
 class Replicas(Servers):
     """A cluster of userspace replicas, with these settings and the clients from 100 on."""
 
@@ -109,8 +114,9 @@ class Replicas(Servers):
         super().__init__(stack, parent)
         self.conf = self.dir / "cluster.conf"
         self.ports = free_ports(n, socket.SOCK_DGRAM)
+        chosen = {**FILE_DEFAULTS, **dict(setting.split("=", 1) for setting in settings)}
         run([BUILD / "bin/pbftctl", "genconf", "--clients", "100-355", "--keys", self.dir,
-             "-o", self.conf, *(f"--set={setting}" for setting in settings), "--replica",
+             "-o", self.conf, *(f"--set={key}={value}" for key, value in chosen.items()), "--replica",
              ",".join(f"{i}={host}:{port}" for i, port in enumerate(self.ports))])
 
     def add_admin(self) -> None:

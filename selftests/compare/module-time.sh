@@ -23,7 +23,7 @@ samples=$(scripts/vm/vm run --icount --timeout 1800 \
 		--replica $(echo {0..9} | sed "s/[0-9]/&=127.0.0.1:700&/g; s/ /,/g")
 	for i in {0..9}; do
 		pbftctl setconf r$i conf --key keys/replica-$i.key
-		pbftctl up r$i --genesis
+		pbftctl up r$i --genesis --journal-mode none
 	done >&2
 	sample') || bail "the VM has failed"
 

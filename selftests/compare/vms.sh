@@ -36,7 +36,8 @@ state()
 scripts/vm/vm up 4 --disk 256 --lifetime 3600 --timeout 600 || bail "the VMs do not start"
 on r0 'cd /tmp && pbftctl genconf --clients 100 --keys keys --set StatusInterval=1s >conf \
 	--replica 0=10.0.0.1:7000,1=10.0.0.2:7000,2=10.0.0.3:7000,3=10.0.0.4:7000 &&
-	load-pbft && pbftctl setconf live conf --key keys/replica-0.key && pbftctl up live --genesis' ||
+	load-pbft && pbftctl setconf live conf --key keys/replica-0.key &&
+	pbftctl up live --genesis --journal-mode none' ||
 	bail "the existing replica does not start"
 before=$(state r0 r1 r2 r3)
 

@@ -31,9 +31,8 @@ start_cluster()
 		bail "there is no network namespace"
 	"$bin/pbftctl" genconf \
 		--replica 0=10.0.0.1:7000,1=10.0.0.2:7000,2=10.0.0.3:7000,3=10.0.0.4:7000 \
-		--clients 100-103 --keys keys --set ReadOnly=yes --set InlineMax=16384 \
-		--set Timeout=4s \
-		--set Window=16 --set CheckpointInterval=8 --set BatchBytes=65536 >cluster.conf ||
+		--clients 100-103 --keys keys --set Timeout=4s \
+		--set Window=16 --set CheckpointInterval=8 >cluster.conf ||
 		bail "genconf failed"
 	vm up 4 --disk 256 --client 1 >&2 || bail "the VMs do not start"
 	vm kill c0 >&2

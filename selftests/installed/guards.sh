@@ -61,7 +61,8 @@ start_live()
 	ip netns add live && ip -n live link set lo up &&
 		pbftctl genconf --clients 100 --keys /root/keys >/root/conf \
 			--replica 0=127.0.0.1:7001,1=127.0.0.1:7002,2=127.0.0.1:7003,3=127.0.0.1:7004 &&
-		live setconf live /root/conf --key /root/keys/replica-0.key && live up live --genesis
+		live setconf live /root/conf --key /root/keys/replica-0.key &&
+		live up live --genesis --journal-mode none
 }
 
 check_is "the runner lists every test" "$(./run_kselftest.sh -l | sort)" \

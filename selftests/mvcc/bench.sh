@@ -23,7 +23,7 @@ start_replica()
 	"$bin/pbftctl" del "r$1" 2>/dev/null
 	: >"log.$1"
 	"$bin/pbftd" -i "r$1" -c cluster.conf -k "keys/replica-$1.key" --db "db.$1" --genesis \
-		--service "$2" >"log.$1" 2>&1 &
+		--journal-mode none --service "$2" >"log.$1" 2>&1 &
 	pids="$pids $!"
 }
 
@@ -87,7 +87,7 @@ report()
 
 [ "$system" != etcd ] || use_etcd
 client_ids=100-299
-old_cluster ReadOnly=yes StateFormat=2 InlineMax=16384 \
+plain_cluster ReadOnly=yes StateFormat=2 InlineMax=16384 \
 	"Timeout=$([ "$system" = kernel ] && echo 10s || echo 1s)"
 
 for _ in $(seq "$ROUNDS"); do

@@ -119,7 +119,7 @@ timeout 20 "$ctl" genconf --replica $reps --keys full 2>err | :
 ok $? "genconf leaves no keys behind if it cannot write its output"
 sed 's/^Id = 2$/Id = 1/' c.conf >twice.conf
 run 1 check twice.conf &&
-	line_is err "pbftctl check: twice.conf:15: a second replica 1, the first is in line 10"
+	line_is err "pbftctl check: twice.conf:22: a second replica 1, the first is in line 17"
 ok $? "check names file and line"
 run 1 check missing.conf && line_is err "pbftctl check: missing.conf: No such file or directory"
 ok $? "check names a missing file"
@@ -149,12 +149,11 @@ run 2 rotate-key x 256 && run 2 show a b && run 2 up && run 2 up x --now &&
 ok $? "rotate-key, show, up and recover refuse malformed arguments"
 
 # ---- journal options of pbftctl up, and pbftctl journal
-run 2 up x --journal-mode sync && run 2 up x --journal j --journal-mode fast &&
+run 2 up x --journal j --journal-mode fast &&
 	run 2 up x --journal j --journal-mode none &&
 	run 2 up x --journal j --journal-size 15M &&
 	run 2 up x --journal j --journal-size 64MB &&
 	line_is err 'pbftctl up: --journal-size: "64MB" is not a size (in bytes, K, M or G) from 16M to 9223372036854775807' &&
-	run 2 up x --journal-size 64M &&
 	[ ! -e j ]
 ok $? "up refuses malformed journal options, and makes no file"
 run 2 journal && run 2 journal verify && run 2 journal write j && run 2 journal dump a b

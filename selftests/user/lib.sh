@@ -54,17 +54,9 @@ gone()
 }
 
 # new_cluster [KEY=VALUE...]: create cluster.conf, and keys/ for four replicas and the clients
-# $client_ids, by default 100 to 103. The cluster has these settings, and otherwise those of pbftctl
-# init. Unlike the one of libjoined.sh, it has no administrators.
+# $client_ids, by default 100 to 103. The cluster has these settings, and otherwise those of genconf
+# and init. Unlike the one of libjoined.sh, it has no administrators.
 new_cluster()
-{
-	[ $# -gt 0 ] || set -- Window=16 CheckpointInterval=8
-	# shellcheck disable=SC2046 # no setting has a space
-	old_cluster "$@" $(other_init_settings "$@")
-}
-
-# old_cluster [KEY=VALUE...]: the same with the defaults of genconf, which the first release has too
-old_cluster()
 {
 	[ $# -gt 0 ] || set -- Window=16 CheckpointInterval=8
 	settings=''
@@ -75,15 +67,24 @@ old_cluster()
 		--keys keys >cluster.conf || bail "genconf failed"
 }
 
+# plain_cluster [KEY=VALUE...]: the same with the defaults of pbft-cluster(5)
+plain_cluster()
+{
+	[ $# -gt 0 ] || set -- Window=16 CheckpointInterval=8
+	# shellcheck disable=SC2046 # no setting has a space
+	new_cluster "$@" $(plain_settings "$@")
+}
+
 # start I [OPTION...]: start replica I with the cluster file $conf and the program $pbftd, logging
-# to log.I, and set $pid
+# to log.I, and set $pid. It has a journal only if an option is about that.
 start()
 {
 	i=$1
 	shift
 	: >"log.$i"	# empty the old log now, because the new process may be slow to do so
+	# shellcheck disable=SC2046 # one option or none
 	"$bin/${pbftd:-pbftd}" --userspace -c "${conf:-cluster.conf}" -k "keys/replica-$i.key" --self "$i" \
-		--db "db.$i" --status "status.$i" "$@" >"log.$i" 2>&1 &
+		--db "db.$i" --status "status.$i" $(no_journal "$@") "$@" >"log.$i" 2>&1 &
 	pid=$!
 	pids="$pids $pid"
 }

@@ -246,6 +246,14 @@ static int load_nonce(struct first_start *f)
 	return ret;
 }
 
+bool pbft_first_start_is_due(const struct pbft_node_config *p)
+{
+	char path[PATH_MAX];
+
+	marker_path(p, path);
+	return pbft_has_admins(p) && !access(path, F_OK);
+}
+
 int pbft_first_start(struct daemon *d, bool *genesis)
 {
 	struct pbft_node_config *p = d->config;

@@ -12,6 +12,8 @@
 
 #include "daemon.h"
 
+/* Has pbftctl join installed this replica, which has not run since? */
+bool pbft_first_start_is_due(const struct pbft_node_config *p);
 /*
  * If pbftctl join has just installed this replica, ask the other voters whether it has joined
  * before. If it has not, set *@genesis, which lets it start as a replica that has never voted. Our

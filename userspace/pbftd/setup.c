@@ -9,6 +9,7 @@
 #include "pbftd/backend/control.h"
 #include "pbftd/membership/failure_vote.h"
 #include "pbftd/first_start.h"
+#include "pbftd/genesis.h"
 #include "pbftd/votes/vote.h"
 #include "lib/config/resolve.h"
 #include "lib/netlink/control_socket.h"
@@ -279,10 +280,26 @@ static int open_backend(struct daemon *d, struct pbft_node_config *p)
 	return 0;
 }
 
+/* The default journal is in the database's directory, which the store creates, checks and locks. */
+static int open_state_for_journal(struct daemon *d, const struct pbft_node_config *p)
+{
+	const int self = d->o->user.self;
+
+	if (!d->o->default_journal[0])
+		return 0;
+	if (!pbft_is_voter(p) || (self >= 0 && (u32)self != p->self->id)) {
+		snprintf(d->err, sizeof(d->err),
+			 "the private key is not the one of replica %d in the cluster file", self);
+		return -EKEYREJECTED;
+	}
+	return open_state(d, p->cluster->cfg.cluster, p->cluster->cfg.epoch, p->self->id,
+			  p->cluster->n_replicas > 1);
+}
+
 static int open_replica(struct daemon *d)
 {
 	const struct options *o = d->o;
-	int rc = open_backend(d, d->config) ?:
+	int rc = open_state_for_journal(d, d->config) ?: open_backend(d, d->config) ?:
 		 open_state(d, d->backend->cluster, d->backend->epoch, d->backend->self,
 			    pbft_peers(d->backend));
 
@@ -338,6 +355,9 @@ int pbft_daemon_open(struct daemon *d)
 		return rc;
 	if (p->cluster)
 		pbft_cluster_resolve(p->cluster);
+	rc = pbft_genesis_check(d);
+	if (rc)
+		return rc;
 	if (p->cluster && pbft_has_admins(p))
 		rc = open_member(d, p);
 	else

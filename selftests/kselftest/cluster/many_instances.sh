@@ -23,7 +23,7 @@ start_one()
 			--service null --null-reply 8 || return 1
 	done
 	for id in 0 1 2 3; do
-		in_ns c pbftctl up "$NAME-$id" --genesis || return 1
+		in_ns c pbftctl up "$NAME-$id" --genesis --journal-mode none || return 1
 	done
 }
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A cluster with the defaults of genconf, as the first release made them: SipHash, no encryption,
+# A cluster with the defaults of pbft-cluster(5): SipHash, no encryption,
 # ordered reads, state format 1, and daemons without the cluster file. It must survive a Byzantine
 # primary, rotate a key, bring back a replica that has lost its state, and mask a damaged value.
 # shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh; functions are called by name
@@ -14,7 +14,7 @@ need evil-replica pbft-bench check-history
 diag "SEED=$SEED"
 TRAITS=equivocate
 make_net 4
-old_conf 4 CheckpointInterval=16 Window=64 Timeout=500ms
+plain_conf 4 CheckpointInterval=16 Window=64 Timeout=500ms
 start_cluster e k u k
 check_is "the module has the old settings" "$(fields 1 mac encrypt read_only)" "siphash128 0 0"
 check "a value to be damaged later is stored" kv put needle straight-needle-in-the-hay

@@ -7,7 +7,7 @@
 
 make_net 4
 # The timeout is long, so that a slow machine causes no view change.
-old_conf 4 "Mac=hmac(sha256)" CheckpointInterval=16 Window=64 Timeout=60s
+plain_conf 4 "Mac=hmac(sha256)" CheckpointInterval=16 Window=64 Timeout=60s
 start_cluster k u k u
 check_is "show prints the MAC of the cluster file" "$(field 0 mac)" "hmac(sha256)"
 client_suite 100

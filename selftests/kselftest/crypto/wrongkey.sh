@@ -37,7 +37,7 @@ awk -v t="$pub3" -v f="$false_pub" '{ i = index($0, t); if (i) $0 = substr($0, 1
 	"$CONF" >"$T/false3.conf"
 check "replica 3 is set up with a key that its peers do not know" \
 	in_ns 3 pbftctl setconf "$NAME" "$T/false3.conf" --key "$T/false.key"
-check "the replica with the wrong key comes up" in_ns 3 pbftctl up "$NAME"
+check "the replica with the wrong key comes up" kernel_up 3
 before=$(counter 1 drop_mac)
 check "a put succeeds with the three correct replicas" kv put beta two
 check_is "a get returns the right value with the three correct replicas" "$(kv get beta)" two

@@ -30,7 +30,8 @@ mkdir "$GROUP/$NS"
 kernel_setconf 1 --service null || bail "setconf 1"
 # shellcheck disable=SC2016 # the inner shell's
 check "a process in a cgroup brings a backup up" in_ns 1 \
-	sh -c 'echo $$ >"$1/cgroup.procs" && exec pbftctl up "$2" --genesis' sh "$GROUP/$NS" "$NAME"
+	sh -c 'echo $$ >"$1/cgroup.procs" && exec pbftctl up "$2" --genesis --journal-mode none' \
+	sh "$GROUP/$NS" "$NAME"
 before=$(cat "$GROUP/$NS/memory.current")
 # With that timeout, the clients would wait for minutes for the primary to answer their HELLO.
 sed '/^Timeout/d' "$CONF" >"$T/clients.conf"

@@ -27,7 +27,8 @@ mkdir "$GROUP/$NS"
 check "an instance is configured" kernel_setconf 0
 # shellcheck disable=SC2016 # the inner shell's
 check "a process in a cgroup brings the instance up" \
-	in_ns 0 sh -c 'echo $$ >"$1/cgroup.procs" && exec pbftctl up "$2"' sh "$GROUP/$NS" "$NAME"
+	in_ns 0 sh -c 'echo $$ >"$1/cgroup.procs" && exec pbftctl up "$2" --journal-mode none' \
+		sh "$GROUP/$NS" "$NAME"
 check "the cgroup is charged for the instance's memory" charged -gt
 in_ns 0 pbftctl del "$NAME"
 check "the cgroup's charge ends when the instance is deleted" wait_until charged -lt

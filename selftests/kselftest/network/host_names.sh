@@ -16,7 +16,7 @@ move()
 start_named()
 {
 	background "pbftd-$1" ip netns exec "$NS$1" pbftd -i "$NAME" -c "$CONF" \
-		-k "$KEYS/replica-$1.key" --db "$T/db$1" ${2:+"$2"}
+		-k "$KEYS/replica-$1.key" --db "$T/db$1" --journal-mode none ${2:+"$2"}
 }
 
 # Succeed if syncconf finds nothing to change. Use --dry-run, so that only the daemon can have

@@ -142,12 +142,15 @@ class Cluster:
         settings = {"Window": 16, "CheckpointInterval": rng.choice((4, 8)), "Timeout": "300ms",
                     "TimeoutMax": "5s", "StatusInterval": "100ms", "Heartbeat": "200ms",
                     **(SLOW if slow else {}), "ClockSkew": f"{CLOCK_SKEW}s",
+                    "BatchBytes": 32768, "InlineMax": 1024,
                     "FaultModel": "crash" if "crash" in plan else "byzantine",
                     "Turn": rng.choice((1, 2)) if "turn" in plan else 0,
                     "ReadOnly": "yes" if "read-only" in plan else "no",
                     "OpenClients": "yes" if "open-clients" in plan else "no"}
         if "encrypt" in plan:
             settings.update({"Encrypt": "yes", "Mac": "hmac(sha256)"})
+        else:
+            settings.update({"Encrypt": "no", "Mac": "siphash128"})
         if "state-format-2" in plan:
             settings["StateFormat"] = 2
         output_of("genconf", "--keys", "keys", "--clients", f"{ADMIN_CLIENT}-{FAULTY_CLIENT}",

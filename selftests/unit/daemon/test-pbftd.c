@@ -114,7 +114,7 @@ static void start(u32 i, bool genesis, const char *more)
 	const char *argv[] = {
 		"pbftd", "--userspace", "-c", path_of("cluster", 0),
 		"-k", path_of("key", i), "--db", path_of("db", i),
-		"--status", path_of("status", i),
+		"--status", path_of("status", i), "--journal-mode", "none",
 		genesis ? "--genesis" : more, more, NULL
 	};
 
@@ -273,7 +273,7 @@ static void test_start(void)
 {
 	u32 i;
 
-	ok(test_cluster_make(&tc, N, "Timeout = 500ms\nHeartbeat = 100ms\nCheckpointInterval = 8\nWindow = 16\n") &&
+	ok(test_cluster_make(&tc, N, "Timeout = 500ms\nHeartbeat = 100ms\nCheckpointInterval = 8\nWindow = 16\nEncrypt = no\n") &&
 	   write_files(), "the cluster file and the key files are written");
 	for (i = 0; i < N; i++)
 		start(i, true, NULL);
@@ -471,10 +471,10 @@ static void test_refusals(void)
 	refused("pbftd refuses --tentative together with --sync always", "not both", 2,
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--tentative",
 		    "--sync", "always"));
-	refused("pbftd refuses --journal-mode sync without --journal", "--journal-mode", 2,
-		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--journal-mode", "sync"));
-	refused("pbftd refuses --journal-size without --journal", "--journal-size", 2,
-		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--journal-size", "64M"));
+	refused("pbftd refuses --journal-mode sync without --journal or --db", "--journal-mode", 2,
+		RUN("--userspace", "-c", c, "-k", k0, "--service=null", "--journal-mode", "sync"));
+	refused("pbftd refuses --journal-size without --journal or --db", "--journal-size", 2,
+		RUN("--userspace", "-c", c, "-k", k0, "--service=null", "--journal-size", "64M"));
 	refused("pbftd refuses --journal together with --journal-mode none",
 		"--journal-mode none contradicts", 2,
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--journal",
@@ -509,11 +509,12 @@ static void test_pidfile(void)
 	while (!pid_in(file) && now_ns() < end)
 		usleep(10000);
 	refused("a second daemon of the same replica fails to start", "cannot listen", 1,
-		RUN("--userspace", "-c", cluster, "-k", path_of("key", 0), "--db", db, option));
+		RUN("--userspace", "-c", cluster, "-k", path_of("key", 0), "--db", db, option,
+		    "--journal-mode", "none"));
 	refused("a daemon of another replica refuses a pidfile that is in use",
 		"has this pidfile", 1,
 		RUN("--userspace", "-c", cluster, "-k", path_of("key", 2), "--db",
-		    path_of("db", 2), option));
+		    path_of("db", 2), option, "--journal-mode", "none"));
 	ok(pid_in(file) == pids[0],
 	   "the refused daemons leave the running daemon's pidfile intact");
 	ok(WIFEXITED(stop(0, SIGTERM)) && access(file, F_OK),

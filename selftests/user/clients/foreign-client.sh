@@ -45,7 +45,7 @@ works()
 check "the example in the documentation is right" \
 	python3 -B "$USER_TEST/selftests/user/clients/wire_example.py" \
 	"$USER_TEST/Documentation/internals/wire-format.rst"
-old_cluster
+plain_cluster
 start_all
 works
 kill -9 "$(echo "$pids" | awk '{ print $1 }')"

@@ -102,7 +102,7 @@ if ! build_release 0.1.0a; then
 fi
 stop_all
 rm -rf db.? j.? keys status.?
-old_cluster
+plain_cluster
 for n in 0 1 2; do run $n --genesis; done
 today=$bin bin=$old
 run 3 --genesis

@@ -49,7 +49,7 @@ stops_cleanly
 # its standard error, so name the log file there.
 stream=$(stat -c %d:%i log.0)
 JOURNAL_STREAM=$stream "$bin/pbftd" --userspace -c cluster.conf \
-	-k keys/replica-0.key --db db.0 >>log.0 2>&1 &
+	-k keys/replica-0.key --db db.0 --journal-mode none >>log.0 2>&1 &
 pid=$!
 pids="$pids $pid"
 check "pbftd logs with priorities if JOURNAL_STREAM is its standard error" \
@@ -61,7 +61,7 @@ unset JOURNAL_STREAM
 for i in 1 2 3; do start $i --genesis; done
 # Limit the size of files to 1 or 2 MB, depending on the shell's block size, which the load exceeds.
 (ulimit -f 2048 && exec "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db small \
-	--genesis >log.0 2>&1) &
+	--genesis --journal-mode none >log.0 2>&1) &
 pid=$!
 pids="$pids $pid"
 n=0
@@ -75,7 +75,7 @@ check "pbftd logs that it has exceeded the file size limit" logged 'File too lar
 
 rm -f status.0
 "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db closed --status status.0 \
-	--genesis <&- >&- 2>&- &
+	--genesis --journal-mode none <&- >&- 2>&- &
 pid=$!
 pids="$pids $pid"
 within 20 [ -s status.0 ] || bail "replica 0 does not start without standard files"

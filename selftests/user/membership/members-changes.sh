@@ -17,8 +17,8 @@ check "pbftctl found needs the key of each replica" says 'give a KEY for each' \
 found
 check "syncconf cannot enable membership changes" \
 	says 'is read when pbftd starts' ctl syncconf ./db.0 cluster.conf
-check "a daemon with administrators needs a journal" says 'needs --journal' \
-	"$bin/pbftd" -u -c cluster.conf -k keys/replica-0.key --db none
+check "a daemon with administrators needs a journal" says 'needs a journal' \
+	"$bin/pbftd" -u -c cluster.conf -k keys/replica-0.key --db none --journal-mode none
 unfounded() { ctl members -c cluster.conf -k keys/client-103.key --timeout 1 2>&1 | grep -q 'not in the replicated log yet'; }
 for m in 0 1 2 3; do
 	[ $m != 2 ] || check "two daemons with the new file cannot put the membership in the log" \

@@ -103,7 +103,7 @@ stop_all
 
 rm -r db.* keys
 new_cluster
-sed '/^Encrypt/d' cluster.conf >wrong.conf
+sed 's/^Encrypt.*/Encrypt = no/' cluster.conf >wrong.conf
 for m in 0 1 2; do start $m --genesis; done
 conf=wrong.conf start 3 --genesis
 check "a cluster works without its replica that lacks Encrypt" kv 100 put first 1

@@ -13,7 +13,7 @@ capture=$!
 pids="$pids $capture"
 within 60 [ -s wire.pcap ] || bail "dumpcap does not begin: $(cat dumpcap.log)"
 
-old_cluster
+plain_cluster
 for i in 3 2 1 0; do start $i --genesis; done
 long=$(seq 2000 | tr '\n' ' ')
 kv 100 put long "$long" || bail "the cluster does not answer: $(tail -n 1 log.0)"

@@ -147,6 +147,7 @@ else
 	program=$bin/pbftd
 	for i in 0 1 2 3; do
 		python3 manager.py "$program" --userspace -c cluster.conf -k keys/replica-$i.key --db db.$i \
+			--journal-mode none \
 			--service exec:mine/service.py --service-time 2min --genesis >log.$i 2>&1 &
 		pids="$pids $!"
 	done

@@ -90,7 +90,7 @@ rm -rf db.* status.*
 for i in 0 1 2; do start $i --genesis; done
 # shellcheck disable=SC2016 # the inner shell expands these
 unshare -rm sh -c 'mount -t tmpfs -o size=1M tmpfs disk && exec "$@"' sh "$bin/pbftd" --userspace \
-	-c cluster.conf -k keys/replica-3.key --db disk/db --genesis >log.3 2>&1 &
+	-c cluster.conf -k keys/replica-3.key --db disk/db --genesis --journal-mode none >log.3 2>&1 &
 pid=$!
 pids="$pids $pid"
 check "all data is stored although one replica's disk is full" kv 101 -q load table
@@ -102,10 +102,10 @@ full()
 {
 	stop_all	# the previous replica may still hold the port
 	: >log.3
-	# shellcheck disable=SC2016 # the inner shell expands these
+	# shellcheck disable=SC2016,SC2046 # the inner shell expands these; one option or none
 	unshare -rm sh -c 'mount -t tmpfs -o size=64k tmpfs disk && mkdir disk/db
 		cat /dev/zero >disk/zero 2>/dev/null; exec "$@"' sh "$bin/pbftd" --userspace \
-		-c cluster.conf -k keys/replica-3.key --genesis "$@" >log.3 2>&1 &
+		-c cluster.conf -k keys/replica-3.key --genesis $(no_journal "$@") "$@" >log.3 2>&1 &
 	pid=$!
 	pids="$pids $pid"
 	within 60 grep -qi 'no space left' log.3

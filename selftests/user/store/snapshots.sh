@@ -154,7 +154,7 @@ check "a replica of the split cluster logs that the snapshots differ" \
 for format in 1 2; do
 	stop_all
 	rm -rf db.* keys damaged
-	old_cluster Heartbeat=5min StateFormat=$format
+	plain_cluster Heartbeat=5min StateFormat=$format
 	start_all --sync always
 	kv 100 put key8 changed && caught_up
 	stop_all

@@ -19,7 +19,7 @@ more=0
 # A new cluster has voters with different --map-size, and one of them starts late.
 for late in 16G 1M; do
 	rm -rf db.* journal.* conf.* keys
-	old_cluster Window=128 CheckpointInterval=64 Heartbeat=1min
+	plain_cluster Window=128 CheckpointInterval=64 Heartbeat=1min
 	boot 0 --genesis
 	boot 1 --genesis
 	boot 2 --genesis --map-size 1M
@@ -48,7 +48,7 @@ done
 # Voters with the default --map-size have not voted on the limit. One of them is down, and another
 # one restarts with a --map-size that the store already exceeds.
 rm -rf db.* journal.* conf.* keys
-old_cluster
+plain_cluster
 for m in 0 1 2; do boot $m --genesis; done
 kv 101 -q load table || bail "the cluster does not answer: $(tail -n 1 log.0)"
 for m in 0 1 2; do
@@ -82,7 +82,7 @@ done
 # exceeds. Each replays its journal from the start, and must apply the cluster's initial store limit
 # while it does so.
 rm -rf db.* journal.* conf.* status.* keys
-old_cluster Window=128 CheckpointInterval=64 Heartbeat=1min
+plain_cluster Window=128 CheckpointInterval=64 Heartbeat=1min
 for m in 0 1 2 3; do boot $m --genesis; done
 kv 101 -q load table || bail "the cluster does not answer: $(tail -n 1 log.0)"
 for m in 3 2 1; do

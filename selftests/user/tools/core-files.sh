@@ -36,7 +36,8 @@ fi
 new_cluster
 ready() { grep -q ready out; }
 check "pbftd leaves no core file" \
-	leaves_none "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db db --genesis
+	leaves_none "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db db --genesis \
+	--journal-mode none
 # No cluster runs, so a client has read its key and is waiting once it has opened a socket.
 ready() { [ -s pid ] && find "/proc/$(cat pid)/fd" -lname 'socket:*' | grep -q .; }
 check "pbft-kv leaves no core file" \

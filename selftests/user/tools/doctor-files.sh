@@ -24,7 +24,7 @@ check "doctor reports a cluster file that was edited before the first start" \
 	finds 0 setting 'Replica 3 has CheckpointInterval = 4.*same cluster file.*cluster works without it, move that journal'
 check "doctor reports that the membership is not agreed" finds 0 not-founded
 check "doctor notes that no replica has a durable journal" \
-	grep -q '^note journal .*without --journal-mode async' found
+	grep -q '^note journal .*without --journal-mode' found
 cp m0/r.conf m3/r.conf
 stop 3
 run 3 --map-size 2M

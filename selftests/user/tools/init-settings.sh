@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The clusters of the other tests have the settings that users get from pbftctl init.
+# genconf, from which the other tests have their clusters, writes the settings that init does.
 
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
@@ -9,7 +9,7 @@
 
 settings() { sed '/^$/q; /^Id =/d; /^Approvals =/d; /^Retain =/d' "$1"; }
 
-# same_settings [KEY=VALUE]: does new_cluster write the settings that init does?
+# same_settings [KEY=VALUE]: does genconf write the settings that init does?
 same_settings()
 {
 	rm -rf cluster keys
@@ -20,7 +20,7 @@ same_settings()
 	[ "$(settings cluster.conf)" = "$(settings cluster/cluster.conf)" ]
 }
 
-check "new_cluster has the settings of pbftctl init" same_settings
+check "genconf has the settings of pbftctl init" same_settings
 check "an operation of 16 KB is part of its batch" grep -qx 'InlineMax = 16384' cluster/cluster.conf
 check "init accepts a window that is too small for its own checkpoint interval" \
 	same_settings Window=128

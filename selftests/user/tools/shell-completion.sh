@@ -68,7 +68,7 @@ for shell in bash zsh; do
 	check "$shell: completes instances after an option with a value" \
 		gives 'blue red' pbftctl wait --timeout 5 ''
 	check "$shell: completes the options of a command" \
-		gives '--genesis --journal --journal-mode --journal-size' pbftctl up red ''
+		gives '--genesis --journal --journal-mode --journal-size --plaintext' pbftctl up red ''
 	check "$shell: completes the values of an option" \
 		gives 'daemon null' pbftctl setconf red x --service ''
 	check "$shell: completes replica ids for pbftctl" gives '0 1 2 3 auto' \

@@ -61,7 +61,7 @@ together()
 
 same_records() { kv 102 dump | sort >now && sort expected | cmp - now; }
 
-old_cluster
+plain_cluster
 run 0 "$old" --genesis
 run 1 "$new" --genesis
 run 2 "$old" --genesis

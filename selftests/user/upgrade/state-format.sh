@@ -30,7 +30,7 @@ restart()
 	within 120 grep -qw ready "log.$1" || bail "replica $1 does not start"
 }
 
-old_cluster
+plain_cluster
 for r in 0 1 2 3; do start $r --genesis --journal j.$r --journal-size 16M --pidfile pid.$r; done
 all_ready
 seq 2000 | sed 's/.*/key-&\tvalue &/' >records

@@ -99,6 +99,7 @@ struct pbft_cluster {
 	struct pbft_config cfg;
 	char mac[64];
 	u32 encrypt;
+	bool has_encrypt;	/* the file has an Encrypt line; the printer omits "Encrypt = no" */
 	u32 mtu;
 	u64 recovery;		/* interval of proactive recovery, in ns; 0: never */
 	u32 open_clients;
@@ -256,6 +257,11 @@ bool pbft_is_client_name(const char *name);
 bool pbft_names_client(const char *word);
 /* Compare two struct pbft_node by id, for qsort(). */
 int pbft_node_by_id(const void *a, const void *b);
+
+#define PBFT_ADD_ENCRYPT \
+	"for a new cluster, add \"Encrypt = yes\" to [Cluster] on all machines, or \"Encrypt = no\" for plaintext"
+#define PBFT_LACKS_ENCRYPT \
+	"has no Encrypt line, so keys and values would travel in plaintext: " PBFT_ADD_ENCRYPT
 
 #define PBFT_LIVE_TEXT	"a cluster file with an [Admin] section is read when pbftd starts and is never reloaded; use pbftctl apply to reconfigure the running cluster"
 

@@ -257,6 +257,8 @@ static int on_key(void *user, const char *section, const char *name,
 		base = &p->entries[p->n_entries - 1];
 	else if (k->offset == offsetof(struct pbft_cluster, cfg.f))
 		p->faults_set = true;
+	else if (k->offset == offsetof(struct pbft_cluster, encrypt))
+		p->c->has_encrypt = true;
 	return !set_value(p, k, base, value);
 }
 

@@ -198,6 +198,30 @@ static u64 everyone(const struct pbft_health_query *s)
 	return U64_MAX >> (64 - s->n);
 }
 
+static void voters_of(const struct pbft_health_query *s, struct pbft_voters *v)
+{
+	struct pbft_config cfg = {
+		.n = s->n, .f = OURS(s, setting[PBFT_SET_FAULTS]),
+		.crash_only = pbft_reports_flag(s, s->self, PBFT_RPF_CRASH_ONLY),
+	};
+
+	memcpy(cfg.weight, s->weight, sizeof(cfg.weight));
+	pbft_voters_init(v, &cfg);
+}
+
+/* Return the replicas in @known that have lost their votes, if the others are no quorum. */
+static u64 too_many_lost(const struct pbft_health_query *s, u64 known)
+{
+	struct pbft_voters v;
+	u64 lost = 0;
+
+	voters_of(s, &v);
+	for_each_replica(i, known)
+		if (!pbft_reports_flag(s, i, PBFT_RPF_VOTES | PBFT_RPF_ASKING | PBFT_RPF_STOPPED))
+			lost |= BIT_ULL(i);
+	return pbft_is_quorum(&v, everyone(s) & ~lost) ? 0 : lost;
+}
+
 /* Advise to remove journals only if every replica has reported that it has executed nothing. */
 static enum pbft_diagnosis_kind no_vote(const struct pbft_health_query *s,
 					const struct pbft_start *start, char *text, size_t size)
@@ -208,6 +232,11 @@ static enum pbft_diagnosis_kind no_vote(const struct pbft_health_query *s,
 	if (pbft_reports_flag(s, s->self, PBFT_RPF_ASKING)) {
 		put_text(text, "does not vote yet: it asks the others whether its journal is complete");
 		return PBFT_DIAG_ROLLBACK_CHECK;
+	}
+	if (!are_new(s, known) && too_many_lost(s, known)) {
+		snprintf(text, size, "does not vote: too many replicas have lost the record of their votes. Keep all files. Start %s with their former journals, or see \"Disaster recovery\" in the manual",
+			 REPLICAS(too_many_lost(s, known)));
+		return PBFT_DIAG_TOO_MANY_LOST;
 	}
 	if (!are_new(s, known)) {
 		put_text(text, "does not vote yet: it has lost the record of its votes, and resumes automatically as long as the others make progress");
@@ -227,17 +256,6 @@ static enum pbft_diagnosis_kind no_vote(const struct pbft_health_query *s,
 		snprintf(text, size, "does not vote yet: it has no record of earlier votes. If this cluster has never run, stop all replicas, remove their journals%s, and " GENESIS "; if it has, the replica recovers automatically while the others work",
 			 here);
 	return PBFT_DIAG_NEW;
-}
-
-static void voters_of(const struct pbft_health_query *s, struct pbft_voters *v)
-{
-	struct pbft_config cfg = {
-		.n = s->n, .f = OURS(s, setting[PBFT_SET_FAULTS]),
-		.crash_only = pbft_reports_flag(s, s->self, PBFT_RPF_CRASH_ONLY),
-	};
-
-	memcpy(cfg.weight, s->weight, sizeof(cfg.weight));
-	pbft_voters_init(v, &cfg);
 }
 
 static enum pbft_diagnosis_kind diagnose_stall(const struct pbft_health_query *s,

@@ -20,6 +20,7 @@ enum pbft_diagnosis_kind {
 	/* The replica does not vote, and no replica knows of earlier batches. */
 	PBFT_DIAG_NEW,
 	PBFT_DIAG_MAYBE_NEW,	/* likewise, but some replicas have not reported */
+	PBFT_DIAG_TOO_MANY_LOST,	/* the replicas that have their votes are no quorum */
 	/* The replica does not vote, because it has lost the record of its votes. */
 	PBFT_DIAG_NON_VOTING,
 	PBFT_DIAG_CLOCK,

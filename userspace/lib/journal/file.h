@@ -5,7 +5,14 @@
 
 #include "core/journal/journal.h"
 
-#define PBFT_JOURNAL_SIZE_DEFAULT	(256ull << 20)
+/* The name of a journal for which no option gives a path. */
+#define PBFT_JOURNAL_FILE	"journal"
+
+/* The size of a new journal for which no option gives one: 256 MB, or more if @cfg needs that. */
+static inline u64 pbft_journal_default_size(const struct pbft_config *cfg)
+{
+	return max_t(u64, 256 << 20, ALIGN(pbft_journal_need(cfg), 1ull << 20));
+}
 
 /* The state of the file before pbft_journal_file_open(). */
 enum pbft_journal_prior {

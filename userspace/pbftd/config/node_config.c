@@ -198,7 +198,8 @@ static int find_self(struct pbft_node_config *p)
 		return refuse(p, -EKEYREJECTED, "%s: no replica has the SignKey of %s: pbftctl pubkey --sign prints it",
 			      u->cluster_path, u->key_path);
 	if (!u->journal)
-		return refuse(p, -EINVAL, "a cluster file with an [Admin] section needs --journal, because the journal records the start of each epoch");
+		return refuse(p, -EINVAL, "a cluster file with an [Admin] section needs a journal, which records the start of each epoch: %s",
+			      p->o->db ? "omit --journal-mode none" : "give --journal");
 	return 0;
 }
 

@@ -37,9 +37,10 @@ static const char usage_text[] =
 "                            journal contains records\n"
 "      --journal PATH        store the replica's votes in this file or block device, so\n"
 "                            that it can resume after a crash; a missing file is\n"
-"                            created\n"
+"                            created; default: \"journal\" in DIR\n"
 "      --journal-mode MODE   sync (default), async or none\n"
-"      --journal-size SIZE   size of a new journal file; default 256M\n"
+"      --journal-size SIZE   size of a new journal file; default: 256M, or more if the\n"
+"                            cluster's settings need that\n"
 "      --busy-poll USEC      spin this long before sleeping; default 0\n"
 "      --no-offload          disable UDP segmentation and receive offload\n"
 "      --status FILE         write the status to FILE as JSON four times a second\n"
@@ -158,7 +159,7 @@ static const char *conflict(const struct options *o, bool journal_option)
 	if (o->userspace && (!u->cluster_path || !u->key_path))
 		return "--userspace needs -c FILE and -k FILE";
 	if (u->key_path && journal_option && !u->journal && u->journal_mode != PBFT_JOURNAL_NONE)
-		return "--journal PATH is missing, which --journal-mode and --journal-size require";
+		return "without --db, --journal-mode and --journal-size require --journal PATH";
 	if (u->key_path && u->journal && u->journal_mode == PBFT_JOURNAL_NONE)
 		return "--journal-mode none contradicts --journal";
 	if (o->instance && (!u->cluster_path || !u->key_path) &&
@@ -241,6 +242,18 @@ static int replica_id(const char *self, const char *cluster_path)
 	return id;
 }
 
+/* A daemon that starts its replica and has a database keeps a journal, unless it is told not to. */
+static void default_journal(struct options *o)
+{
+	struct pbft_user_opts *u = &o->user;
+
+	if (!u->key_path || !o->db || u->journal || u->journal_mode == PBFT_JOURNAL_NONE)
+		return;
+	if (snprintf(o->default_journal, PATH_MAX, "%s/" PBFT_JOURNAL_FILE, o->db) >= PATH_MAX)
+		bad_usage("--db: the name is too long");
+	u->journal = o->default_journal;
+}
+
 void pbft_options_parse(struct options *o, int argc, char **argv)
 {
 	const struct range spin = TIME_IN(1000, 0, NSEC_PER_SEC);
@@ -301,12 +314,12 @@ void pbft_options_parse(struct options *o, int argc, char **argv)
 	o->link.spin = PBFT_SPIN_DEFAULT;
 	o->exec = PBFT_RUN_DEFAULTS;
 	u->journal_mode = PBFT_JOURNAL_SYNC;
-	u->journal_size = PBFT_JOURNAL_SIZE_DEFAULT;
 	read_options(&cl, argc, argv, 0);
 	u->self = self ? replica_id(self, u->cluster_path) : -1;
 	u->generation = generation;
 	o->store.dir = o->db;
 	o->store.map_size &= ~4095ull;
+	default_journal(o);
 	wrong = conflict(o, journal_option);
 	if (wrong)
 		bad_usage("%s", wrong);

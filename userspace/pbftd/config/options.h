@@ -24,6 +24,7 @@ struct options {
 	struct pbft_store_opts store;
 	bool userspace, dump_head, dump_records, null_service, tentative, verbose;
 	bool backup;		/* --dump-records writes the backup format */
+	char default_journal[PATH_MAX];	/* user.journal points here; empty if it does not */
 	bool exit_final;
 	bool foreground;	/* accepted, but has no effect */
 	bool retain_given;

@@ -228,7 +228,7 @@ struct pbft_user_opts {
 	bool genesis;
 	const char *journal;	/* path of the journal, or NULL */
 	u32 journal_mode;	/* enum pbft_journal_mode */
-	u64 journal_size;	/* used when the journal is created */
+	u64 journal_size;	/* used when the journal is created; 0: the default */
 	bool lax_key;		/* accept a key file that others can read */
 	u64 busy_poll;		/* ns to busy-poll before sleeping */
 	bool no_offload;	/* disable UDP segmentation and receive offload */

@@ -13,7 +13,7 @@
 
 /* ---- preparing for the next epoch ------------------------------------------------------ */
 
-static int have_journal(struct pbft_node_config *p)
+static int have_journal(struct pbft_node_config *p, const struct pbft_config *cfg)
 {
 	const struct pbft_user_opts *u = &p->o->user;
 	enum pbft_journal_prior was;
@@ -21,12 +21,13 @@ static int have_journal(struct pbft_node_config *p)
 	int fd;
 
 	if (!u->journal) {
-		snprintf(p->err, sizeof(p->err), "pbftd was started without --journal");
+		snprintf(p->err, sizeof(p->err), "pbftd was started with --journal-mode none");
 		return -EINVAL;
 	}
 	if (!stat(u->journal, &sb) && (sb.st_size || !S_ISREG(sb.st_mode)))
 		return 0;
-	fd = pbft_journal_file_open(u->journal, u->journal_size, &was, p->err, sizeof(p->err));
+	fd = pbft_journal_file_open(u->journal, u->journal_size ?: pbft_journal_default_size(cfg),
+				    &was, p->err, sizeof(p->err));
 	return fd < 0 ? fd : close(fd);
 }
 
@@ -72,7 +73,7 @@ int pbft_node_check_listen(struct pbft_node_config *p, const struct pbft_cluster
 int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_cluster *next)
 {
 	return may_write_key(p) ?: pbft_node_check_listen(p, next) ?:
-	       have_journal(p) ?:
+	       have_journal(p, &next->cfg) ?:
 	       pbft_journal_file_fits(p->o->user.journal, &next->cfg, p->err, sizeof(p->err)) ?:
 	       pbft_node_make_key(p);
 }
@@ -89,7 +90,7 @@ static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, cons
 	cfg.self = self;
 	memcpy(head.chain.b, s->chain, sizeof(head.chain));
 	memcpy(state.b, s->digest, sizeof(state));
-	return have_journal(p) ?:
+	return have_journal(p, &cfg) ?:
 				 pbft_journal_file_begin(p->o->user.journal, &cfg, &head, &state,
 							 pbft_store_snapshot(st, head.seq, &state), p->err,
 							 sizeof(p->err));

@@ -249,7 +249,7 @@ static int without_config(struct pbft_manager *s)
 {
 	if (!s->st || !s->st->members.now)
 		return 0;
-	pbft_log(LOG_WARNING, "the cluster has administrators, but this replica cannot apply their membership changes: start pbftd with the cluster file (-c), the key (-k) and --journal");
+	pbft_log(LOG_WARNING, "the cluster has administrators, but this replica cannot apply their membership changes: start pbftd with the cluster file (-c), the key (-k) and a journal");
 	s->st = NULL;
 	return 0;
 }

@@ -42,8 +42,11 @@ static int begin(struct pbft_task *t)
 	struct stat sb = { 0 };
 	int fd;
 
-	/* Also watch a journal that is already missing, so that the first check reports it. */
-	if (journal && (stat(journal, &sb) || S_ISREG(sb.st_mode))) {
+	/*
+	 * Also watch a journal that is already missing, so that the first check reports it. The
+	 * default one is missing with good reason if pbftctl up has started the instance.
+	 */
+	if (journal && (stat(journal, &sb) ? !t->d->o->default_journal[0] : S_ISREG(sb.st_mode))) {
 		snprintf(w->journal.path, sizeof(w->journal.path), "%s", journal);
 		watch(&w->journal, "journal", &sb);
 	}

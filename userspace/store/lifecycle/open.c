@@ -7,6 +7,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "lib/journal/file.h"
 #include "lib/health/activity.h"
 #include "lib/log/log.h"
 #include "lib/netlink/control_socket.h"
@@ -280,7 +281,8 @@ static bool is_daemons_file(const char *name)
 	static const char *const names[] = {
 		".", "..", "lock.mdb", PBFT_MEMBERS_DIR, PBFT_STORE_LOCK, PBFT_CHECKPOINTS_FILE,
 		PBFT_CONTROL_FILE, PBFT_LAST_ERROR_FILE, PBFT_ACTIVITY_FILE, PBFT_LEASE_CLOCK_FILE,
-		PBFT_RETENTION_FILE, PBFT_FETCHED_FILE, PBFT_SUSPECT_FILE, "lost+found",
+		PBFT_RETENTION_FILE, PBFT_FETCHED_FILE, PBFT_SUSPECT_FILE, PBFT_JOURNAL_FILE,
+		"lost+found",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)

@@ -1,74 +1,127 @@
 // SPDX-License-Identifier: GPL-2.0
 /* pbftctl up, down, del and rotate-key, which start, stop, delete or rekey a replica. */
+#include <errno.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/journal/file.h"
+#include "lib/cli/default_paths.h"
+#include "lib/journal/epoch.h"
+#include "lib/util/file.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
-struct journal_args {
-	const char *path, *mode;
-	u64 bytes;
-	bool has_size;
-	enum pbft_journal_prior was;
+struct up_args {
+	const char *name, *journal, *mode;
+	u64 bytes;		/* of a new journal; 0: the default */
+	bool plaintext;
+	char default_journal[PATH_MAX];
+	struct pbft_nl_up up;
 };
 
-/* Validate the journal options, and set up->journal_mode. Return 0 or an exit status. */
-static int check_journal(const struct command *cmd, struct journal_args *a,
-			 struct pbft_nl_up *up)
+/* Validate the journal options, and set a->up.journal_mode. Return 0 or an exit status. */
+static int check_journal(const struct command *cmd, struct up_args *a)
 {
-	up->journal_mode = a->path ? PBFT_JOURNAL_SYNC : PBFT_JOURNAL_NONE;
-	if (a->mode && pbft_journal_mode_from_text(&up->journal_mode, a->mode))
+	a->up.journal_mode = PBFT_JOURNAL_SYNC;
+	if (a->mode && pbft_journal_mode_from_text(&a->up.journal_mode, a->mode))
 		return usage_error(cmd, "--journal-mode %s: neither none, async nor sync",
 				   a->mode);
-	if (!a->path && (up->journal_mode != PBFT_JOURNAL_NONE || a->has_size))
-		return usage_error(cmd, "--journal is missing: give the path of the journal");
-	if (a->path && up->journal_mode == PBFT_JOURNAL_NONE)
+	if (a->journal && a->up.journal_mode == PBFT_JOURNAL_NONE)
 		return usage_error(cmd, "--journal %s contradicts --journal-mode none",
-				   a->path);
+				   a->journal);
 	return 0;
 }
 
-static int open_journal(const struct command *cmd, struct journal_args *a,
-			struct pbft_nl_up *up)
+static int have_directory(const struct command *cmd, const char *path, mode_t mode)
 {
-	char err[256];
+	const int rc = !mkdir(path, mode) ? pbft_file_sync_name(path) : errno == EEXIST ? 0 : -errno;
 
-	if (up->journal_mode == PBFT_JOURNAL_NONE)
+	return rc ? failed(cmd, "%s: %s; --journal gives the journal another place", path,
+			   strerror(-rc)) : 0;
+}
+
+/* Choose the journal that the unit pbft@NAME uses too. The null service has no state to protect. */
+static int default_journal(const struct command *cmd, struct up_args *a,
+			   const struct pbft_nl_instance *in)
+{
+	int rc;
+
+	if (a->journal || a->up.journal_mode == PBFT_JOURNAL_NONE)
 		return 0;
-	up->journal_fd = pbft_journal_file_open(a->path, a->bytes, &a->was, err,
-						sizeof(err));
-	return up->journal_fd < 0 ? failed(cmd, "%s", err) : 0;
+	if (in->st.state != PBFT_STATE_DOWN ||
+	    (in->service == PBFT_SERVICE_NULL && !a->mode && !a->bytes)) {
+		a->up.journal_mode = PBFT_JOURNAL_NONE;
+		return 0;
+	}
+	snprintf(a->default_journal, PATH_MAX, PBFT_STATE_DIR "/%s", a->name);
+	rc = have_directory(cmd, PBFT_STATE_DIR, 0755) ?:
+	     have_directory(cmd, a->default_journal, 0700);
+	a->journal = strcat(a->default_journal, "/" PBFT_JOURNAL_FILE);
+	return rc;
+}
+
+/* An instance does not know whether its cluster file has "Encrypt = no", or merely no such line. */
+static int check_genesis(const struct command *cmd, const struct up_args *a,
+			 const struct pbft_nl_instance *in)
+{
+	u32 epoch;
+
+	if (!a->up.genesis || a->plaintext || in->cluster.encrypt ||
+	    in->st.state != PBFT_STATE_DOWN ||
+	    (a->journal && !pbft_journal_file_epoch(a->journal, &epoch, NULL, 0)))
+		return 0;
+	return failed(cmd, "%s: the cluster file lacks \"Encrypt = yes\", so keys and values would travel in plaintext: add that line and repeat setconf, or give --plaintext; if the cluster has run before, omit --genesis",
+		      a->name);
+}
+
+static int bring_up(const struct command *cmd, struct pbft_nl *nl, struct up_args *a,
+		    const struct pbft_config *cfg)
+{
+	enum pbft_journal_prior was;
+	char err[256];
+	int rc;
+
+	if (!a->journal)
+		return pbft_nl_up(nl, a->name, &a->up) ? set_failed(cmd, nl, a->name) : 0;
+	progress_begin("making or reading the journal");
+	a->up.journal_fd = pbft_journal_file_open(a->journal,
+						  a->bytes ?: pbft_journal_default_size(cfg), &was,
+						  err, sizeof(err));
+	if (a->up.journal_fd < 0)
+		return failed(cmd, "%s", err);
+	rc = pbft_nl_up(nl, a->name, &a->up) ? set_failed(cmd, nl, a->name) : 0;
+	if (rc && a->default_journal[0] && was == PBFT_JOURNAL_EXISTED)
+		failed(cmd, "the journal is %s, because --journal names no other", a->journal);
+	/* The journal stays locked after close(), because the kernel holds its own reference. */
+	close(a->up.journal_fd);
+	if (rc)
+		pbft_journal_file_undo(a->journal, was);
+	return rc;
 }
 
 static int run_up(const struct command *cmd, int argc, char **argv)
 {
-	struct pbft_nl_up up = { .journal_fd = -1 };
-	struct journal_args journal = { .bytes = PBFT_JOURNAL_SIZE_DEFAULT };
+	struct up_args a = { .up.journal_fd = -1 };
 	const struct opt opts[] = {
-		{ .name = "genesis", .flag = &up.genesis },
-		{ .name = "journal", .value = &journal.path },
-		{ .name = "journal-mode", .value = &journal.mode },
-		{ .name = "journal-size", .number = &journal.bytes,
-		  .range = SIZE(PBFT_JOURNAL_MIN, S64_MAX), .given = &journal.has_size },
+		{ .name = "genesis", .flag = &a.up.genesis },
+		{ .name = "plaintext", .flag = &a.plaintext },
+		{ .name = "journal", .value = &a.journal },
+		{ .name = "journal-mode", .value = &a.mode },
+		{ .name = "journal-size", .number = &a.bytes,
+		  .range = SIZE(PBFT_JOURNAL_MIN, S64_MAX) },
 	};
-	const char *name = NULL;
+	struct pbft_nl_instance *in;
 	struct pbft_nl *nl;
 	int rc;
 
-	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 1, 1) ||
-	    check_journal(cmd, &journal, &up))
+	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &a.name, 1, 1) ||
+	    check_journal(cmd, &a))
 		return EXIT_USAGE;
-	if (open_replica(cmd, name, &nl))
+	if (open_replica(cmd, a.name, &nl))
 		return EXIT_FAILED;
-	progress_begin("making or reading the journal");
-	rc = open_journal(cmd, &journal, &up);
-	if (!rc && pbft_nl_up(nl, name, &up))
-		rc = set_failed(cmd, nl, name);
-	/* The journal stays locked after close(), because the kernel holds its own reference. */
-	if (up.journal_fd >= 0) {
-		close(up.journal_fd);
-		if (rc)
-			pbft_journal_file_undo(journal.path, journal.was);
+	rc = get_instance(cmd, nl, a.name, &in);
+	if (!rc) {
+		rc = default_journal(cmd, &a, in) ?: check_genesis(cmd, &a, in) ?:
+		     bring_up(cmd, nl, &a, &in->cluster.cfg);
+		pbft_nl_instance_free(in);
 	}
 	pbft_nl_close(nl);
 	return rc;
@@ -130,20 +183,23 @@ static int run_rotate_key(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_up = {
 	.name = "up",
-	.args = "NAME [--genesis] [--journal PATH [--journal-mode MODE] [--journal-size SIZE]]",
+	.args = "NAME [--genesis [--plaintext]] [--journal PATH] [--journal-mode MODE] [--journal-size SIZE]",
 	.summary = "Start an instance, so that it takes part in the protocol.",
 	.help =
 	"  --genesis  start a cluster that has never run before. Without this option, a replica\n"
 	"             that has no journal records does not vote until it has recovered. Never\n"
 	"             use it on a replica that has run before and has no journal. It is ignored\n"
 	"             if the journal contains records\n"
+	"  --plaintext          with --genesis: begin a cluster that does not encrypt\n"
 	"  --journal PATH       a file or block device that stores the replica's votes, so\n"
-	"             that it resumes after a crash or restart. Created if missing\n"
+	"             that it resumes after a crash or restart. Created if missing.\n"
+	"             Default: " PBFT_STATE_DIR "/NAME/journal, but none for the null service\n"
 	"  --journal-mode MODE  sync, the default: votes are durable before they count;\n"
 	"             async: do not wait for the disk, so the replica must recover before it\n"
 	"             votes after a crash (but not after pbftctl down); none: run without a\n"
 	"             journal, which cannot be combined with --journal\n"
-	"  --journal-size SIZE  size of a new journal file, at least 16M; default 256M\n",
+	"  --journal-size SIZE  size of a new journal file, at least 16M; default: 256M, or\n"
+	"             more if the cluster's settings need that\n",
 	.run = run_up,
 };
 

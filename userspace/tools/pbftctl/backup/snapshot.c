@@ -404,8 +404,10 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 		rc = usage_error(cmd, "--db is missing: give the directory of the new database; \"pbftctl init MACHINE... --from FILE\" restores a whole cluster");
 	o.n_new_clients = clients.count;
 	signal(SIGXFSZ, SIG_IGN);
-	rc = rc ?: find_cluster(cmd, &c, cluster) ?: parse_clients(cmd, &c, &clients, ids) ?:
-	     open_snapshot(cmd, path, &f);
+	rc = rc ?: find_cluster(cmd, &c, cluster);
+	if (!rc && !c.has_encrypt)
+		rc = failed(cmd, "the cluster file " PBFT_LACKS_ENCRYPT);
+	rc = rc ?: parse_clients(cmd, &c, &clients, ids) ?: open_snapshot(cmd, path, &f);
 	if (!rc) {
 		progress_begin("restoring");
 		rc = pbft_snap_restore(&f, &o, &info, err) ? failed(cmd, "%s", err) : 0;

@@ -35,6 +35,9 @@ static int run(const struct command *cmd, int argc, char **argv)
 		       PBFT_VOTERS(&c.cfg)->quorum, pbft_cluster_clients(&c));
 	warn_heavy_voters(PBFT_VOTERS(&c.cfg));
 	warn_unknown_mac(cmd, &c);
+	if (!c.encrypt)
+		report_error("warning: keys and values travel in plaintext, because the file has %s",
+			     c.has_encrypt ? "Encrypt = no" : "no Encrypt line; " PBFT_ADD_ENCRYPT);
 	pbft_cluster_free(&c);
 	return EXIT_OK;
 }

@@ -156,8 +156,7 @@ static int make_text(struct genconf *g)
 					    strerror(errno));
 		fprintf(f, "Id = 0x%016" PRIx64 "\n", id);
 	}
-	for (int i = 0; i < g->set.count; i++)
-		fprintf(f, "%s\n", g->set.v[i]);
+	print_new_settings(f, &g->set);
 	if (!rc)
 		rc = print_nodes(g, f);
 	if ((fclose(f) || !g->text) && !rc)

@@ -1,10 +1,58 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Explains why the arguments of init or genconf give no valid cluster file. */
+/* The settings of a new cluster, and why the arguments of init or genconf give no valid file. */
 #include <netdb.h>
+#include <strings.h>
 
 #include "lib/cli/suggest.h"
 #include "lib/config/setting.h"
 #include "new_cluster.h"
+
+/*
+ * The settings that differ from the defaults, which cannot change because existing cluster files
+ * rely on them. One is left out if the user sets it, or sets the setting that limits it.
+ */
+static const struct preset {
+	const char *key, *value, *limit;
+} presets[] = {
+	{ "ReadOnly", "yes", NULL },
+	{ "StateFormat", "2", NULL },
+	{ "Encrypt", "yes", NULL },
+	{ "Mac", PBFT_MAC_STANDARD, NULL },
+	{ "BatchBytes", "65536", NULL },
+	{ "InlineMax", "16384", "BatchBytes" },
+	{ "CheckpointInterval", "128", "Window" },
+};
+
+bool is_set(const struct values *set, const char *key)
+{
+	for (int i = 0; i < set->count; i++)
+		if (!strncasecmp(set->v[i] + strspn(set->v[i], " \t"), key, strlen(key)))
+			return true;
+	return false;
+}
+
+void print_new_settings(FILE *f, const struct values *set)
+{
+	for (int i = 0; i < set->count; i++)
+		fprintf(f, "%s\n", set->v[i]);
+	for (const struct preset *p = presets; p < presets + ARRAY_SIZE(presets); p++)
+		if (!is_set(set, p->key) && !(p->limit && is_set(set, p->limit)))
+			fprintf(f, "%s = %s\n", p->key, p->value);
+}
+
+char *new_cluster_text(const struct pbft_cluster *c)
+{
+	char *text = pbft_cluster_text(c), *file;
+	int settings;
+
+	if (!text || c->encrypt || !c->has_encrypt)
+		return text;
+	settings = strstr(text, "\n\n") + 1 - text;
+	if (asprintf(&file, "%.*sEncrypt = no\n%s", settings, text, text + settings) < 0)
+		file = NULL;
+	free(text);
+	return file;
+}
 
 /* Return the option in @set that is line number @line of @text, or NULL. */
 static const char *option_at(const char *text, unsigned long line, const struct values *set)

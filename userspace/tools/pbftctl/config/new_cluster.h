@@ -1,9 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Checks the cluster file that init or genconf has composed from its arguments. */
+/* Composes and checks the file of a new cluster, for init and genconf. */
 #ifndef PBFT_TOOLS_PBFTCTL_CONFIG_NEW_CLUSTER_H
 #define PBFT_TOOLS_PBFTCTL_CONFIG_NEW_CLUSTER_H
 
 #include "tools/pbftctl/common/pbftctl.h"
+
+/* Does one of the options --set, which are in @set, name the setting @key? */
+bool is_set(const struct values *set, const char *key);
+/* Print the lines of @set for [Cluster], and the settings that a new cluster has otherwise. */
+void print_new_settings(FILE *f, const struct values *set);
+/* Like pbft_cluster_text(), but keep "Encrypt = no", without which a new cluster does not begin. */
+char *new_cluster_text(const struct pbft_cluster *c);
 
 /*
  * Parse @text, which has a line for each option in @set, and @replicas voters. The user has never

@@ -52,7 +52,7 @@ static const struct {
 	  "Stop the copy, and keep it from starting again. The replica's log names the other process and its host.", NULL },
 	{ PBFT_DF_NO_CONFIG, PROBLEM, "no-config",
 	  "runs without the cluster file and key that administrators and open clients need",
-	  "Start pbftd there with --cluster, --key and --journal.", NULL },
+	  "Start pbftd there with --cluster, --key and a journal.", NULL },
 	{ PBFT_DF_KEY_LOST, WARNING, "key-file",
 	  "has a key file that no longer holds the key in use",
 	  "Read its log, and put the key back before the next restart.",

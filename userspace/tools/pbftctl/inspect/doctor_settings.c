@@ -122,11 +122,20 @@ static void check_journals(struct doctor *d)
 		durable |= (u64)pbft_reports_flag(d->s, i, PBFT_RPF_DURABLE) << i;
 	if (!durable)
 		finding(d, NOTE, "journal", WHOLE_CLUSTER,
-			"No replica has a journal in mode sync, so one power cut can lose acknowledged writes, or stall the cluster for good.\nRestart one after the other with --journal, and without --journal-mode async.");
+			"No replica has a journal in mode sync, so one power cut can lose acknowledged writes, or stall the cluster for good.\nRestart one after the other without --journal-mode, and wait each time until it votes.");
 	for_each_replica(i, durable ? d->answered & ~durable : 0)
 		finding(d, WARNING, "journal", i,
-			"Replica %u has no journal in mode sync, as others have: a crash loses its votes.\nRestart it with --journal, and without --journal-mode async.",
+			"Replica %u has no journal in mode sync, as others have: a crash loses its votes.\nRestart it without --journal-mode.",
 			i);
+}
+
+static void check_encryption(struct doctor *d)
+{
+	if (!d->v->cluster->encrypt)
+		finding(d, NOTE, "plaintext", WHOLE_CLUSTER,
+			"The cluster does not encrypt, so keys and values travel in plaintext.\n%s.",
+			d->admins ? "Run \"pbftctl apply set Encrypt=yes\"" :
+			"Stop all replicas, which must have journals, and set Encrypt = yes in every cluster file");
 }
 
 /* Cluster files of earlier releases have a low InlineMax. A small BatchBytes is intended. */
@@ -179,5 +188,6 @@ void doctor_settings(struct doctor *d)
 	check_clocks(d);
 	limit(d);
 	check_journals(d);
+	check_encryption(d);
 	check_inline_max(d);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* pbftctl found: prints the cluster file with administrators added. */
 #include "lib/membership/change.h"
-#include "tools/pbftctl/common/pbftctl.h"
+#include "tools/pbftctl/config/new_cluster.h"
 
 static int sign_key(const struct command *cmd, const char *word, struct pbft_node *node, bool replica)
 {
@@ -60,7 +60,9 @@ static int run(const struct command *cmd, int argc, char **argv)
 		rc = usage_error(cmd, "--approvals %s: not a number", approvals);
 	if (!rc && pbft_cluster_copy(&checked, &c, why, sizeof(why)))
 		rc = failed(cmd, "%s", why);
-	rc = rc ?: print_file(cmd, "cluster_file", pbft_cluster_text(checked));
+	if (!rc)
+		checked->has_encrypt = c.has_encrypt;
+	rc = rc ?: print_file(cmd, "cluster_file", new_cluster_text(checked));
 	pbft_cluster_close(checked);
 	pbft_cluster_free(&c);
 	return rc;

@@ -5,7 +5,6 @@
  */
 #include <dirent.h>
 #include <inttypes.h>
-#include <strings.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -22,22 +21,6 @@
 #define FIRST_CLIENT	100
 #define SHORT_REVISIONS_END	100000000000000ull
 
-/*
- * The settings that differ from the defaults, which cannot change because existing cluster files
- * rely on them. One is left out if the user sets it, or sets the setting that limits it.
- */
-static const struct preset {
-	const char *key, *value, *limit;
-} presets[] = {
-	{ "ReadOnly", "yes", NULL },
-	{ "StateFormat", "2", NULL },
-	{ "Encrypt", "yes", NULL },
-	{ "Mac", PBFT_MAC_STANDARD, NULL },
-	{ "BatchBytes", "65536", NULL },
-	{ "InlineMax", "16384", "BatchBytes" },
-	{ "CheckpointInterval", "128", "Window" },
-};
-
 struct init {
 	const struct command *cmd;
 	const char *dir, *service, *from;
@@ -50,7 +33,8 @@ struct init {
 	} machine[PBFT_N_MAX];
 	struct new_key admin, client;
 	struct pbft_snap_info snapshot;
-	char *text;		/* the text of the cluster file */
+	char *text;		/* the text of the cluster file, as the daemons print it */
+	char *file;		/* the same for cluster.conf */
 	u64 retain;		/* its setting Retain */
 };
 
@@ -90,14 +74,6 @@ static int read_snapshot(struct init *in)
 	return 0;
 }
 
-static bool is_set(const struct init *in, const char *key)
-{
-	for (int i = 0; i < in->set.count; i++)
-		if (!strncasecmp(in->set.v[i], key, strlen(key)))
-			return true;
-	return false;
-}
-
 /*
  * Print the [Client] sections: the clients from the snapshot of --from, if any, with their old ids,
  * and one new client with a higher id.
@@ -130,14 +106,10 @@ static void print_cluster(const struct init *in, FILE *f, u64 id)
 	char text[PBFT_VALUE_TEXT_LEN];
 
 	fprintf(f, "[Cluster]\nId = 0x%016" PRIx64 "\nApprovals = 1\n", id);
-	for (int i = 0; i < in->set.count; i++)
-		fprintf(f, "%s\n", in->set.v[i]);
-	for (const struct preset *p = presets; p < presets + ARRAY_SIZE(presets); p++)
-		if (!is_set(in, p->key) && !(p->limit && is_set(in, p->limit)))
-			fprintf(f, "%s = %s\n", p->key, p->value);
-	if (old && old->open_clients && !is_set(in, "OpenClients"))
+	print_new_settings(f, &in->set);
+	if (old && old->open_clients && !is_set(&in->set, "OpenClients"))
 		fprintf(f, "OpenClients = yes\n");
-	if (!strcmp(in->service, "mvcc") && !is_set(in, "Retain"))
+	if (!strcmp(in->service, "mvcc") && !is_set(&in->set, "Retain"))
 		fprintf(f, "Retain = %s\n", old && old->retain ?
 			pbft_value_text(text, PBFT_VALUE_RETENTION, old->retain) : DEFAULT_RETAIN);
 	fprintf(f, "[Admin]\nId = 1\nSignKey = %s\n", in->admin.sign_key);
@@ -189,8 +161,9 @@ static int make_cluster(struct init *in)
 		rc = EXIT_FAILED;
 	} else {
 		in->text = pbft_cluster_text(&c);
+		in->file = new_cluster_text(&c);
 		in->retain = c.retain;
-		rc = in->text ? 0 : failed(in->cmd, "out of memory");
+		rc = in->text && in->file ? 0 : failed(in->cmd, "out of memory");
 		if (!rc && in->revision && (c.state_format != 2 || strcmp(in->snapshot.service, "mvcc")))
 			rc = usage_error(in->cmd, "--after-revision needs --from with a snapshot of the service mvcc, and StateFormat = 2");
 		if (!rc && mixed_loopback(&c))
@@ -249,7 +222,7 @@ static int write_files(const struct init *in)
 
 	if (rc)
 		return rc;
-	rc = pbft_file_replace(in_dir(in, "cluster.conf"), in->text, strlen(in->text));
+	rc = pbft_file_replace(in_dir(in, "cluster.conf"), in->file, strlen(in->file));
 	if (rc)
 		return failed(in->cmd, "%s cannot be written: %s", in_dir(in, "cluster.conf"),
 			      strerror(-rc));
@@ -354,6 +327,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 	pbft_snap_info_free(&in.snapshot);
 	free(in.text);
+	free(in.file);
 	explicit_bzero(&in, sizeof(in));
 	return rc;
 }
