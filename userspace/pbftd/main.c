@@ -260,13 +260,13 @@ static int run_failure_vote(struct daemon *d)
 	if (rc == PBFT_FAILURE_REFUSE) {
 		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas at operation %u of batch %llu: the replicas skip the operation, its client gets an error, and execution continues",
 			 at->number, (unsigned long long)at->head.seq);
-		d->o->skip[0] = (struct pbft_skip){ at->head.seq, at->number };
+		d->o->skips.op[0] = (struct pbft_skip){ at->head.seq, at->number };
 		/*
 		 * Make the failed operation the only entry in the list of operations to skip. That
 		 * loses nothing, because the database records the operations that were skipped
 		 * earlier.
 		 */
-		d->o->n_skip = 1;
+		d->o->skips.count = 1;
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed operation %u of batch %llu, at which the service failed here: this replica withdraws its vote to skip the operation, and executes it again",
 			 at->number, (unsigned long long)at->head.seq);

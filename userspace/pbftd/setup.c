@@ -85,32 +85,9 @@ static int skip_operations(struct daemon *d)
 	int rc = 0;
 	u32 i;
 
-	for (i = 0; !rc && i < d->o->n_skip; i++)
-		rc = pbft_apply_skip(d->store, d->o->skip[i].seq, d->o->skip[i].number);
+	for (i = 0; !rc && i < d->o->skips.count; i++)
+		rc = pbft_apply_skip(d->store, d->o->skips.op[i].seq, d->o->skips.op[i].number);
 	return pbft_daemon_error(d, rc, d->store->err);
-}
-
-static int start_services(struct daemon *d)
-{
-	struct options *o = d->o;
-	const char *command = o->next_exec.service;
-	const struct pbft_service_ops *now, *next;
-	int rc = pbft_service_exec(&o->store.service, &o->exec, d->err, sizeof(d->err));
-
-	if (rc || !command)
-		return rc;
-	o->next_exec = o->exec;
-	o->next_exec.service = command;
-	o->next_exec.record = NULL;
-	rc = pbft_service_exec(&o->store.next_service, &o->next_exec, d->err, sizeof(d->err));
-	now = o->store.service;
-	next = o->store.next_service;
-	if (rc || (!strcmp(now->name, next->name) && now->version != next->version))
-		return rc;
-	snprintf(d->err, sizeof(d->err),
-		 "--service is %s, version %u, and --next-service is %s, version %u: they need the same name and different versions, as in %s@%u",
-		 now->name, now->version, next->name, next->version, now->name, now->version + 1);
-	return -EINVAL;
 }
 
 /*
@@ -183,7 +160,7 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self, bool h
 	o->store.replaceable = has_peers && !o->user.genesis && !o->store.check;
 	pbft_store_note_crashes(o->db);
 	if (o->exec.service)
-		rc = start_services(d);
+		rc = pbft_services_exec(&o->store, &o->exec, &o->next_exec, d->err, sizeof(d->err));
 	rc = rc ?: pbft_apply_open(&d->store, &o->store, d->err, sizeof(d->err));
 	if (rc)
 		return rc;

@@ -90,26 +90,31 @@ static int lacks(struct pbft_store *st, const char *what)
 	return -EINVAL;
 }
 
-int pbft_store_load_head(struct pbft_store *st, const struct pbft_store_view *v,
-			 struct pbft_log_head *head, unsigned long *dirty)
+bool pbft_head_decode(const MDB_val *val, struct pbft_log_head *head, unsigned long *dirty)
 {
-	const struct head_rec *rec;
-	MDB_val val;
+	const struct head_rec *rec = val->mv_data;
 	u32 i;
-	int err = pbft_store_view_get(st, v, st->meta, "head", 4, &val);
 
-	if (err && err != -ENOENT)
-		return err;
-	if (err || val.mv_size != sizeof(*rec))
-		return lacks(st, "it has no log head");
-	rec = val.mv_data;
+	if (val->mv_size != sizeof(*rec))
+		return false;
 	head->seq = le64_to_cpu(rec->seq);
 	head->time = le64_to_cpu(rec->time);
 	memcpy(head->chain.b, rec->chain, sizeof(rec->chain));
 	for (i = 0; dirty && i < PBFT_TREE_PAGES; i++)
 		if (le64_to_cpu(rec->dirty[i / 64]) & BIT_ULL(i % 64))
 			__set_bit(i, dirty);
-	return 0;
+	return true;
+}
+
+int pbft_store_load_head(struct pbft_store *st, const struct pbft_store_view *v,
+			 struct pbft_log_head *head, unsigned long *dirty)
+{
+	MDB_val val;
+	int err = pbft_store_view_get(st, v, st->meta, "head", 4, &val);
+
+	if (err && err != -ENOENT)
+		return err;
+	return err || !pbft_head_decode(&val, head, dirty) ? lacks(st, "it has no log head") : 0;
 }
 
 int pbft_store_load_tree(struct pbft_store *st, const struct pbft_store_view *v,

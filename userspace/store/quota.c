@@ -40,14 +40,12 @@ u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit)
 		   st->limit_falls_at ? st->limit_falls_at - 1 : U64_MAX);
 }
 
-/* Key of the local record that holds the size limit last announced to the peers. */
-#define ANNOUNCED "announced size"
-
 int pbft_store_announced_size(struct pbft_store *st, u64 *bytes)
 {
 	__le64 value = 0;
 	MDB_val v;
-	const int err = pbft_store_get(st, st->txn, st->meta, ANNOUNCED, strlen(ANNOUNCED), &v);
+	const int err = pbft_store_get(st, st->txn, st->meta, PBFT_ANNOUNCED, strlen(PBFT_ANNOUNCED),
+				       &v);
 
 	if (!err && v.mv_size == sizeof(value))
 		memcpy(&value, v.mv_data, sizeof(value));
@@ -60,7 +58,8 @@ int pbft_store_set_announced_size(struct pbft_store *st, u64 bytes)
 	const __le64 value = cpu_to_le64(bytes);
 
 	return pbft_store_begin(st) ?:
-	       pbft_store_put(st, st->meta, ANNOUNCED, strlen(ANNOUNCED), &value, sizeof(value)) ?:
+	       pbft_store_put(st, st->meta, PBFT_ANNOUNCED, strlen(PBFT_ANNOUNCED), &value,
+			      sizeof(value)) ?:
 	       pbft_store_commit(st);
 }
 

@@ -322,8 +322,12 @@ int pbft_store_write_tree(struct pbft_store *st, u32 mid);
  */
 int pbft_store_load_head(struct pbft_store *st, const struct pbft_store_view *v,
 			 struct pbft_log_head *head, unsigned long *dirty);
+/* The same from the record @val. Return false if that is malformed. */
+bool pbft_head_decode(const MDB_val *val, struct pbft_log_head *head, unsigned long *dirty);
 int pbft_store_load_tree(struct pbft_store *st, const struct pbft_store_view *v,
 			 struct pbft_tree *tree);
+/* The record in the meta table with the size limit that was last announced to the peers. */
+#define PBFT_ANNOUNCED	"announced size"
 /* The record in the meta table that marks a state as partly installed (replace/partial.c). */
 #define PBFT_INSTALLING	"installing"
 /* The record in the meta table that says that an installation has left damaged pages. */

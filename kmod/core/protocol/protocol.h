@@ -83,6 +83,8 @@ u64 pbft_pace_due(const struct pbft_core *c);
 void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body, bool authentic,
 			 u32 from);
 void pbft_on_vc_ack(struct pbft_core *c, const struct pbft_packet *pkt);
+/* Return our VIEW-CHANGE for c->view, or NULL if out of memory. */
+struct pbft_buf *pbft_build_view_change(struct pbft_core *c);
 void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to);
 void pbft_try_view_change(struct pbft_core *c);
 

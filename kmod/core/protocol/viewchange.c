@@ -92,7 +92,7 @@ static bool lists_proof(const struct pbft_core *c)
 	       (!c->own_count || c->own[0].seq != c->h);
 }
 
-static struct pbft_buf *build_vc(struct pbft_core *c)
+struct pbft_buf *pbft_build_view_change(struct pbft_core *c)
 {
 	u32 nc = c->own_count + lists_proof(c);
 	struct pbft_view_change *m;
@@ -146,7 +146,7 @@ static struct pbft_buf *build_vc(struct pbft_core *c)
 static void send_view_change(struct pbft_core *c)
 {
 	struct pbft_vc_rec *rec = &c->vc[c->self];
-	struct pbft_vc_body body = { .buf = build_vc(c) };
+	struct pbft_vc_body body = { .buf = pbft_build_view_change(c) };
 
 	if (!body.buf)
 		return;	/* out of memory; the next pbft_tick() tries again */

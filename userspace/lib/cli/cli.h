@@ -49,6 +49,7 @@ void put_bytes(struct json_object *o, const char *key, const void *bytes, size_t
 /* Print @o to standard output, in one line or in several, and free it. */
 void print_json_line(struct json_object *o);
 void print_json(struct json_object *o);
+void fprint_json(FILE *f, struct json_object *o);
 /* Print an object whose only member is the string @key, in one line. */
 void print_json_string(const char *key, const char *v);
 /* Print a key and its value as one line of JSON. If @value is NULL, print only the key. */

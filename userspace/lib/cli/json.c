@@ -78,9 +78,14 @@ void print_json_line(struct json_object *o)
 	pbft_output_ok();
 }
 
+void fprint_json(FILE *f, struct json_object *o)
+{
+	print_to(f, o, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED);
+}
+
 void print_json(struct json_object *o)
 {
-	print_to(stdout, o, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED);
+	fprint_json(stdout, o);
 }
 
 void print_json_string(const char *key, const char *v)

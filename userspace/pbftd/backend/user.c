@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
+#include "apply/requests.h"
 #include "user.h"
 #include "control.h"
 #include "lib/crypto/crypto.h"
@@ -15,19 +16,9 @@
 static void on_apply(void *arg, const struct pbft_log_head *head,
 		     struct pbft_batch *batch, bool tentative)
 {
-	u32 count = batch ? pbft_batch_count(batch) : 0, i;
 	struct user *u = arg;
+	const u32 count = pbft_store_requests(batch, u->reqs);
 
-	for (i = 0; i < count && i < PBFT_BATCH_MAX; i++) {
-		struct pbft_batch_req req;
-
-		pbft_batch_req(batch, i, &req);
-		u->reqs[i].client = req.client;
-		u->reqs[i].session = req.session;
-		u->reqs[i].t = req.t;
-		u->reqs[i].op = req.op;
-		u->reqs[i].op_len = req.op_len;
-	}
 	u->b.proposed_time = pbft_batch_time(batch);
 	pbft_app_apply(u->b.app, head, u->reqs, count, tentative);
 }

@@ -5,7 +5,7 @@
 #include "lib/journal/file.h"
 #include "linux/pbft.h"
 #include "options.h"
-#include "apply/packed.h"
+#include "apply/service.h"
 #include "services/exec/command.h"
 #include "services/exec/options.h"
 #include "lib/util/spin.h"
@@ -97,19 +97,6 @@ PBFT_SERVICE_OPTIONS_HELP
 "  -h, --help\n"
 "  -V, --version\n";
 
-static const char *parse_skip(void *options, const char *text)
-{
-	struct options *o = options;
-	u64 v[2];
-
-	if (!parse_both(v, text, '.', NUMBER(1, U64_MAX), NUMBER(1, PBFT_BATCH_OPS_MAX)))
-		return "an operation, named by its batch and its position in it, such as 4711.3";
-	if (o->n_skip == SKIP_MAX)
-		bad_usage("--skip takes at most 64 operations; the database remembers earlier ones");
-	o->skip[o->n_skip++] = (struct pbft_skip){ v[0], v[1] };
-	return NULL;
-}
-
 static const char *parse_metrics(void *address, const char *text)
 {
 	return parse_daemon_address(address, text) ?:
@@ -181,7 +168,7 @@ static const char *conflict(const struct options *o, bool journal_option)
 		return "--next-service and --service must both be exec:COMMAND or a path such as ./counter.so";
 	if (o->next_exec.service && !u->key_path)
 		return "--next-service needs -c and -k (the cluster file and the key), because the daemon votes for the switch";
-	if (o->n_skip && !o->exec.service)
+	if (o->skips.count && !o->exec.service)
 		return "--skip is for a service of your own: see --service";
 	if (o->null_service == !!o->db)
 		return o->db ? "--service null has no state: omit --db" : "--db is missing";
@@ -291,7 +278,7 @@ void pbft_options_parse(struct options *o, int argc, char **argv)
 		{ "next-service", .value = &o->next_exec.service },
 		PBFT_SERVICE_OPTIONS(&o->exec),
 		{ "record", .value = &o->exec.record, .claims = 2 },
-		{ "skip", .parse = parse_skip, .to = o },
+		{ "skip", .parse = pbft_parse_skip, .to = &o->skips },
 		{ "null-reply", .number32 = &o->null_reply, .range = SIZE(0, PBFT_OP_MAX), .tag = 'N' },
 		{ "pidfile", .value = &o->pidfile },
 		{ "exit-final", .flag = &o->exit_final },

@@ -4,7 +4,7 @@
 #define PBFT_PBFTD_CONFIG_OPTIONS_H
 
 #include "pbftd/loop/backend.h"
-#include "services/exec/process.h"
+#include "services/exec/options.h"
 
 enum {
 	EXIT_OK,
@@ -13,8 +13,6 @@ enum {
 	/* Only with --exit-final: the daemon failed, and a restart would fail in the same way. */
 	EXIT_FINAL,
 };
-
-#define SKIP_MAX	64
 
 struct options {
 	const char *instance, *db, *status, *pidfile, *control;
@@ -30,11 +28,7 @@ struct options {
 	bool retain_given;
 	u64 retain;		/* how long the history is kept, in ns; 0: forever */
 	u32 null_reply;
-	struct pbft_skip {
-		u64 seq;
-		u32 number;
-	} skip[SKIP_MAX];	/* operations that --skip names */
-	u32 n_skip;
+	struct pbft_skips skips;
 	struct pbft_run_opts next_exec;	/* how to run the service of --next-service */
 	struct pbft_run_opts exec;	/* a service in its own process, if --service names one */
 };

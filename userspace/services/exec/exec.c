@@ -439,6 +439,29 @@ int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run
 	return 0;
 }
 
+int pbft_services_exec(struct pbft_store_opts *store, const struct pbft_run_opts *now,
+		       struct pbft_run_opts *next, char *err, size_t errlen)
+{
+	const char *command = next->service;
+	const struct pbft_service_ops *a, *b;
+	int rc = pbft_service_exec(&store->service, now, err, errlen);
+
+	if (rc || !command)
+		return rc;
+	*next = *now;
+	next->service = command;
+	next->record = NULL;
+	rc = pbft_service_exec(&store->next_service, next, err, errlen);
+	a = store->service;
+	b = store->next_service;
+	if (rc || (!strcmp(a->name, b->name) && a->version != b->version))
+		return rc;
+	snprintf(err, errlen,
+		 "--service is %s, version %u, and --next-service is %s, version %u: they need the same name and different versions, as in %s@%u",
+		 a->name, a->version, b->name, b->version, a->name, a->version + 1);
+	return -EINVAL;
+}
+
 void pbft_service_exec_stop(const struct pbft_service_ops *ops)
 {
 	struct exec *x;

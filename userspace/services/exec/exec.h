@@ -14,6 +14,12 @@
  */
 int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run_opts *opts,
 		      char *err, size_t errlen);
+/*
+ * Start @now as store->service. If next->service is set, also start that as store->next_service,
+ * with the other options of @now. Return as pbft_service_exec() does.
+ */
+int pbft_services_exec(struct pbft_store_opts *store, const struct pbft_run_opts *now,
+		       struct pbft_run_opts *next, char *err, size_t errlen);
 /* Stop the service. @ops may be NULL. */
 void pbft_service_exec_stop(const struct pbft_service_ops *ops);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Options of pbftd and pbft-service-check for a service that runs in its own process. */
+/* The options for a service that runs in its own process. */
 #ifndef PBFT_SERVICES_EXEC_OPTIONS_H
 #define PBFT_SERVICES_EXEC_OPTIONS_H
 
@@ -17,5 +17,17 @@
 "      --service-memory SIZE   memory limit for the service's data; default 1G\n" \
 "      --service-read PATH[:PATH...]\n" \
 "                            additional directories that the service may read\n"
+
+/* The operations that --skip names. */
+struct pbft_skips {
+	struct pbft_skip {
+		u64 seq;
+		u32 number;
+	} op[64];
+	u32 count;
+};
+
+/* Add the operation @text to the struct pbft_skips @skips, as a parser of struct opt. */
+const char *pbft_parse_skip(void *skips, const char *text);
 
 #endif /* PBFT_SERVICES_EXEC_OPTIONS_H */

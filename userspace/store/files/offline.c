@@ -13,6 +13,14 @@
 /* What a process may read besides its database, such as its journal and its own code. */
 #define OTHER_READS	(1ULL << 30)
 
+bool pbft_journal_beside(const char *dir, char path[PATH_MAX])
+{
+	snprintf(path, PATH_MAX, "%s/journal", dir);
+	if (access(path, F_OK))
+		snprintf(path, PATH_MAX, "%s/../journal", dir);
+	return !access(path, F_OK);
+}
+
 bool pbft_store_in_use(const char *dir)
 {
 	char path[PATH_MAX];
