@@ -43,12 +43,15 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
 		.dir = db->dir, .read_only = true, .no_snapshots = !checkpoints,
 	};
 	char err[PBFT_ERR_MAX];
+	int rc;
 
 	/* There LMDB reads without a lock, and the daemon would overwrite what is being read. */
 	if (access(db->dir, W_OK) && errno == EROFS && pbft_store_in_use(db->dir))
 		return failed(db->cmd, "%s is mounted read-only, but reading beside its running daemon needs a lock in lock.mdb: mount it writable",
 			      db->dir);
-	return pbft_store_open(st, &opts, err, sizeof(err)) ? failed(db->cmd, "%s", err) : 0;
+	rc = pbft_store_open(st, &opts, err, sizeof(err));
+	return rc ? failed(db->cmd, "%s%s", err, rc != -EMEDIUMTYPE ? "" :
+			   ". With --rescue FILE, that program saves a snapshot of one replica") : 0;
 }
 
 /*

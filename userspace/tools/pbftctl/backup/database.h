@@ -3,13 +3,14 @@
 #ifndef PBFT_TOOLS_PBFTCTL_BACKUP_DATABASE_H
 #define PBFT_TOOLS_PBFTCTL_BACKUP_DATABASE_H
 
-#include "snapshot/snapshot.h"
+#include "convert/rescue.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 struct database {
 	const struct command *cmd;
 	const char *name;	/* the replica's name */
 	char dir[PATH_MAX];
+	struct pbft_path journal, cluster_file;		/* see stopped.c */
 };
 
 /* Find the database of replica @name. @dir is the value of --db, or NULL. */
@@ -35,6 +36,14 @@ int open_confirmed(struct database *db, u64 deadline, struct pbft_store **st,
  * seconds after the cluster's first start.
  */
 int lacks_members(struct database *db, bool *lacks);
+
+/* ---- stopped.c ------------------------------------------------------------------------- */
+
+/* Does the replica's journal have requests after batch @seq? This warns if that is not known. */
+bool journal_is_ahead(struct database *db, u64 seq);
+/* Save the replica with that journal. The caller closes @r, which must be all zero. */
+int rescue_replica(struct database *db, struct pbft_snap_output *out, struct pbft_replay *r,
+		   struct pbft_rescue *rescue);
 
 /* ---- snapshot.c ------------------------------------------------------------------------ */
 

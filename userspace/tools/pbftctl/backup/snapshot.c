@@ -5,13 +5,11 @@
 #include <pbft/client.h>
 #include <signal.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "database.h"
 #include "import/etcd.h"
 #include "lib/cli/suggest.h"
-#include "lib/util/file.h"
 #include "lib/util/hex.h"
 #include "snapshot/attest.h"
 #include "store/offline.h"
@@ -94,7 +92,7 @@ enum confirmed {
 };
 
 static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirmed confirmed,
-		       bool stable)
+		       bool stable, const struct pbft_rescue *rescue)
 {
 	static const char doubt[] = " (unconfirmed)";
 	char id[2 * PBFT_DIGEST_LEN + 1], root[2 * PBFT_DIGEST_LEN + 1];
@@ -114,10 +112,10 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirme
 				json_object_array_add(list, json_object_new_string("epoch"));
 			json_object_array_add(list, json_object_new_string("saved"));
 		}
+		if (rescue)
+			put_json(o, "rescue", pbft_rescue_json(rescue));
 		/* Print to @f, because the standard output may carry the snapshot itself. */
-		fprintf(f, "%s\n", json_object_to_json_string_ext(o, JSON_C_TO_STRING_PRETTY |
-								     JSON_C_TO_STRING_SPACED));
-		json_object_put(o);
+		fprint_json(f, o);
 		return;
 	}
 	pbft_to_hex(id, info->id.b, PBFT_DIGEST_LEN);
@@ -131,68 +129,50 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirme
 		confirmed ? doubt : "", root);
 	if (confirmed)
 		fprintf(f, "A correct replica confirms this snapshot, except for what is marked.\n");
+	if (rescue)
+		pbft_rescue_print(f, rescue);
 }
 
 /* ---- save ------------------------------------------------------------------------------ */
 
-struct output_file {
-	const char *path;
-	char target[PATH_MAX];		/* @path, with a symbolic link resolved */
-	struct pbft_new_file file;	/* has no path for the standard output, a pipe or a device */
-};
-
-static int output_open(struct output_file *out, const char *path)
+static void print_saved(const struct pbft_snap_output *out, const struct pbft_snap_info *info,
+			bool stable, const struct pbft_rescue *rescue)
 {
-	const bool piped = !strcmp(path, "-");
-	struct stat sb;
-
-	*out = (struct output_file){ .path = path, .file.fd = -1 };
-	if (piped || (!stat(path, &sb) && !S_ISREG(sb.st_mode))) {
-		out->file.fd = piped ? dup(STDOUT_FILENO) : open(path, O_WRONLY | O_CLOEXEC);
-		return out->file.fd < 0 ? -errno : 0;
-	}
-	/* rename() would replace a symbolic link, so resolve it. A dangling link is an error. */
-	if (!lstat(path, &sb) && S_ISLNK(sb.st_mode))
-		path = realpath(path, out->target);
-	return path ? pbft_file_create(&out->file, path, 0600, PBFT_FILE_UNNAMED) : -errno;
-}
-
-static int output_commit(struct pbft_new_file *f)
-{
-	/* Ignore the errors of pipes and of devices that cannot be synced. */
-	if (fsync(f->fd) && errno != EINVAL && errno != EROFS)
-		return -errno;
-	return f->path ? pbft_file_commit(f) ?: pbft_file_sync_name(f->path) : 0;
+	print_info(out->file.path ? stdout : stderr, info, CONFIRMED_NOTHING, stable, rescue);
+	if (!stable && !(wants_json && !out->file.path))
+		print_warning("the state matches this replica's own digests, but it is not known whether a quorum has confirmed it; only a running replica of a working cluster can tell");
 }
 
 static int write_snapshot(struct database *db, struct pbft_store *st, bool checkpoint,
-			  const struct pbft_snapshot *confirmed, struct output_file *out)
+			  const struct pbft_snapshot *confirmed, struct pbft_snap_output *out)
 {
-	const bool piped = !strcmp(out->path, "-");
-	const struct pbft_snap_file f = {
-		out->file.fd, piped ? "the standard output" : out->path, .progress = progress_record,
-	};
 	struct pbft_snap_info info;
 	char err[PBFT_ERR_MAX];
-	int rc;
 
 	if (checkpoint && !st->n_snapshots)
 		return failed(db->cmd, "%s: the database has no checkpoint: stop the replica, and save its last state",
 			      db->dir);
 	progress_begin("saving");
-	if (pbft_snap_save(st, confirmed ?: checkpoint ? st->snapshots[st->n_snapshots - 1] : NULL, &f,
-			   &info, err))
+	if (pbft_snap_save(st, confirmed ?: checkpoint ? st->snapshots[st->n_snapshots - 1] : NULL,
+			   &out->to, &info, err) || pbft_snap_output_commit(out, err))
 		return failed(db->cmd, "%s", err);
-	rc = output_commit(&out->file);
-	if (rc)
-		return failed(db->cmd, "%s cannot be written: %s", f.name, strerror(-rc));
-	print_info(out->file.path ? stdout : stderr, &info, CONFIRMED_NOTHING, confirmed);
-	if (!confirmed && !(wants_json && !out->file.path))
-		print_warning("the state matches this replica's own digests, but it is not known whether a quorum has confirmed it; only a running replica of a working cluster can tell");
+	print_saved(out, &info, confirmed, NULL);
 	return 0;
 }
 
-static int save(struct database *db, struct output_file *out, bool last, u64 deadline)
+static int save_with_journal(struct database *db, struct pbft_snap_output *out)
+{
+	struct pbft_replay r = { 0 };
+	struct pbft_rescue rescue;
+	const int rc = rescue_replica(db, out, &r, &rescue);
+
+	if (!rc)
+		print_saved(out, &rescue.info, false, &rescue);
+	pbft_replay_close(&r);
+	return rc;
+}
+
+static int save(struct database *db, struct pbft_snap_output *out, bool last, u64 deadline)
 {
 	const struct pbft_snapshot *confirmed = NULL;
 	struct pbft_store *st;
@@ -206,8 +186,6 @@ static int save(struct database *db, struct output_file *out, bool last, u64 dea
 		rc = rc ?: running ? await_checkpoint(db, deadline) : 0;
 	} while (!rc && early && running);
 	progress_end();
-	if (!rc && early)
-		print_warning("the cluster's membership is not in the replicated state yet, so the snapshot does not list its clients");
 	if (rc == EXIT_TIMEOUT)
 		failed(db->cmd, "%s: timeout; the replica reaches no new checkpoint. Stop it and save its last state, or use --last-checkpoint",
 		       db->dir);
@@ -216,6 +194,12 @@ static int save(struct database *db, struct output_file *out, bool last, u64 dea
 			     open_database(db, last, &st);
 	if (rc)
 		return rc;
+	if (!running && !last && journal_is_ahead(db, st->head.seq)) {
+		pbft_store_close(st);
+		return save_with_journal(db, out);
+	}
+	if (early)
+		print_warning("the cluster's membership is not in the replicated state yet, so the snapshot does not list its clients");
 	if (running)
 		setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICE);
 	rc = write_snapshot(db, st, running || last, confirmed, out);
@@ -233,7 +217,8 @@ static int run_save(const struct command *cmd, int argc, char **argv)
 		{ .name = "last-checkpoint", .flag = &last },
 		TIMEOUT_OPTION(&deadline),
 	};
-	struct output_file out;
+	struct pbft_snap_output out;
+	char err[PBFT_ERR_MAX];
 	struct database db;
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), pos, 1, 2);
 
@@ -244,14 +229,15 @@ static int run_save(const struct command *cmd, int argc, char **argv)
 		return rc;
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGXFSZ, SIG_IGN);
-	rc = output_open(&out, pos[1]);
+	rc = pbft_snap_output_open(&out, pos[1], err);
+	out.to.progress = progress_record;
 	if (rc)
-		rc = failed(cmd, "%s: %s", pos[1], strerror(-rc));
+		rc = failed(cmd, "%s", err);
 	else if (isatty(out.file.fd))
 		rc = usage_error(cmd, "a snapshot is binary, and is not written to a terminal");
 	else
 		rc = save(&db, &out, last, deadline);
-	pbft_file_close(&out.file);
+	pbft_snap_output_close(&out);
 	return rc;
 }
 
@@ -355,7 +341,7 @@ static int run_verify(const struct command *cmd, int argc, char **argv)
 		rc = attest(cmd, &c, key, &info, deadline - began) ?:
 		     check_epoch(cmd, &c, &info, &confirmed);
 	if (!rc)
-		print_info(stdout, &info, confirmed, false);
+		print_info(stdout, &info, confirmed, false, NULL);
 	/* In JSON, the field "attested" says this. */
 	if (!rc && !confirmed && !wants_json && !fflush(stdout))
 		warn_of_unchecked(&f);
@@ -414,7 +400,7 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 		close(f.fd);
 	}
 	if (!rc)
-		print_info(stdout, &info, CONFIRMED_NOTHING, false);
+		print_info(stdout, &info, CONFIRMED_NOTHING, false, NULL);
 	if (!rc && !wants_json)
 		printf("Restored to %s. Start each replica once with --genesis and a new journal.\n",
 		       o.dir);
@@ -430,8 +416,8 @@ static const struct command actions[] = {
 		.summary = "Write a replica's state to FILE; - is the standard output.",
 		.help =
 		"For a running replica, saves the next checkpoint, which includes everything\n"
-		"executed so far. For a stopped replica, saves its latest state. Warns if no\n"
-		"quorum has confirmed the saved state in time.\n"
+		"executed so far. For a stopped replica, saves all that its database and its\n"
+		"journal have. Warns if no quorum has confirmed the saved state in time.\n"
 		"  --db DIR           the database, if NAME is an instance and not a systemd service\n"
 		"  --last-checkpoint  save the last checkpoint instead, without waiting\n"
 		"  --timeout SECONDS  exit with status 3 if the checkpoint is not reached\n"

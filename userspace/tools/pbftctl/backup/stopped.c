@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A crash leaves the database at its last checkpoint, and the later writes in the journal. So a
+ * stopped replica is saved as a rescue with one survivor, unless its journal has nothing to add.
+ */
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "database.h"
+#include "lib/cli/default_paths.h"
+#include "store/offline.h"
+
+#define BY_HAND	"pbft-convert -c CLUSTERFILE --rescue FILE"
+
+static bool find_journal(const struct database *db, struct pbft_path *path)
+{
+	*path = pbft_path_in(db->dir, PBFT_JOURNAL_LINK);
+	if (faccessat(AT_FDCWD, path->s, F_OK, AT_SYMLINK_NOFOLLOW))
+		return pbft_journal_beside(db->dir, path->s);
+	return true;
+}
+
+static const char *find_cluster_file(const struct database *db, struct pbft_path *path)
+{
+	char err[512];
+
+	*path = pbft_path_in(db->dir, PBFT_MEMBERS_DIR "/cluster.conf");
+	if (access(path->s, F_OK))
+		*path = pbft_path_in(db->dir, PBFT_USED_CLUSTER_FILE);
+	return access(path->s, F_OK) ? pbft_find_cluster(NULL, "", err, sizeof(err)) : path->s;
+}
+
+bool journal_is_ahead(struct database *db, u64 seq)
+{
+	u64 last = 0;
+	const int rc = find_journal(db, &db->journal) ?
+		       pbft_journal_last_requests(db->journal.s, &last) : -ENOENT;
+
+	if (rc && rc != -ENODATA && last <= seq && !wants_json)
+		report_error("warning: the replica's journal %s, so the snapshot ends at batch %llu; if it is elsewhere, \"" BY_HAND " %s JOURNAL\" saves its later writes too",
+			     rc == -ENOENT ? "was not found" : "cannot be read to its end",
+			     (unsigned long long)seq, db->dir);
+	return last > seq;
+}
+
+int rescue_replica(struct database *db, struct pbft_snap_output *out, struct pbft_replay *r,
+		   struct pbft_rescue *rescue)
+{
+	const char *const paths[] = { db->dir, db->journal.s };
+	const struct pbft_replay_opts opts = {
+		.cluster_file = find_cluster_file(db, &db->cluster_file),
+		.map_size = PBFT_STORE_MAP_DEFAULT, .rescue = true,
+	};
+
+	if (!opts.cluster_file)
+		return failed(db->cmd, "the journal has writes that the database lacks, and they need the cluster file: run \"" BY_HAND " %s %s\"",
+			      db->dir, db->journal.s);
+	return pbft_replay_open(r, &opts, paths, 1) || pbft_rescue(rescue, r, out) ? EXIT_FAILED : 0;
+}
