@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Decides whether a reply contradicts the agreed result. Every exception here stands for a way in
- * which correct replicas, of this release or of an earlier one, give different answers.
+ * which correct replicas give different answers.
  */
 #include "audit_rule.h"
 #include "core/base/packed.h"
@@ -13,7 +13,6 @@
 /* The offsets of the store's size(8) and of its fullness(1) in the results of STATUS and WATCH. */
 #define STATUS_SIZE	18
 #define STATUS_FULL	34
-#define PAGE_FLAGS	14	/* their offset in the operation, after magic, opcode and position */
 
 /* ---- the class of a read ---------------------------------------------------------- */
 
@@ -43,7 +42,6 @@ static enum audit_class class_of(const u8 *op, u32 len)
 	opcode = op[1] & ~MVCC_SPARSE;
 	switch (opcode) {
 	case MVCC_OP_PAGE:
-		return len > PAGE_FLAGS && op[PAGE_FLAGS] & MVCC_SPLIT ? AUDIT_SPLIT : AUDIT_HISTORY;
 	case MVCC_OP_VALUE:
 	case MVCC_OP_VALUES:
 		return AUDIT_HISTORY;
@@ -185,14 +183,6 @@ static bool order_binds(const struct agreed *a, const struct vote *v)
 	return !v->tentative || (a->since <= a->seq && v->seq == a->seq && v->view == a->view);
 }
 
-static bool is_malformed(const struct pbft_digest *digest)
-{
-	struct pbft_digest malformed;
-
-	pbft_result_digest(&malformed, PBFT_ST_OK, (u8 []){ MVCC_MAGIC, PBFT_MVCC_MALFORMED }, 2);
-	return pbft_digest_eq(digest, &malformed);
-}
-
 static bool state_binds(const struct agreed *a, const struct vote *v, const u8 *bytes)
 {
 	const u64 since = a->class == AUDIT_READ ? v->since : v->seq;
@@ -226,8 +216,6 @@ enum verdict pbft_agreed_compare(const struct agreed *a, const struct vote *v, c
 		return order_binds(a, v) ? VERDICT_WRONG : VERDICT_INCOMPARABLE;
 	/* A poll that times out has the result of its arrival, but names the latest batch. */
 	if (pbft_agreed_is_quiet(a) && v->len <= QUIET_MAX)
-		return VERDICT_NONE;
-	if (a->class == AUDIT_SPLIT && (is_malformed(&a->digest) || is_malformed(&v->digest)))
 		return VERDICT_NONE;
 	if (!state_binds(a, v, bytes))
 		return VERDICT_INCOMPARABLE;

@@ -15,7 +15,6 @@ enum audit_class {
 	AUDIT_READ,	/* the state, and it holds for the range of batches that the reply names */
 	AUDIT_HISTORY,	/* the state after the reply's last batch, whatever range the reply names */
 	AUDIT_POLL,	/* the same, but a result without events may be older than that batch */
-	AUDIT_SPLIT,	/* like AUDIT_HISTORY, but earlier releases call the operation MALFORMED */
 	AUDIT_STATUS,	/* like AUDIT_HISTORY, but the store's size may be that of the next batch */
 	AUDIT_NEVER,	/* a combination of several operations, of which one is no AUDIT_READ */
 };

@@ -30,9 +30,5 @@ $(B)/lib/libpbft.a: $(libpbft-objects) $(libpbft-map)
 	$(OBJCOPY) --keep-global-symbols=$(B)/pic/exports $(B)/pic/libpbft.o
 	rm -f $@ && ar rcsD $@ $(B)/pic/libpbft.o
 
-# The first release's manual told users to build their programs in this tree with these variables.
-libpbft-client-src := $(call c-files,$(libpbft-dirs))
-libpbft-client-lib := $(B)/pic/support.a -lcrypto -linih -lpthread
-
 libpbft-installed = $(addprefix $(B)/lib/libpbft.,so.0:$(LIBDIR) a:$(LIBDIR)) \
 	$(patsubst %,%:$(PREFIX)/include/pbft,$(wildcard userspace/include/pbft/*.h))

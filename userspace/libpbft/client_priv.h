@@ -96,12 +96,6 @@ struct subclient {
 	/* If false, the client always uses its id from the cluster file, never a sub-client id. */
 	bool enabled;
 	bool locked;		/* we hold this machine's lock on sub-client number @index */
-	bool unconfirmed;	/* no quorum of replicas has accepted this id yet */
-	/*
-	 * Fail if the replicas do not let processes share a key. Do not fall back to the client id
-	 * from the cluster file, because using that id would end another process's session.
-	 */
-	bool must_share;
 	u32 index, tried;
 	/* When we last renewed our lease on the id, by a HELLO to all replicas. */
 	u64 renewed_at;
@@ -452,9 +446,8 @@ void pbft_subclient_end(struct pbft_client *c);
  * Return false if sub-clients are disabled, or if an operation has been sent and has no result yet.
  */
 bool pbft_subclient_move(struct pbft_client *c, u64 now);
-/* Find out why no quorum has accepted our id. Called on each repeat of the HELLO. */
+/* Try another id if the replicas are split over ours. Called on each repeat of the HELLO. */
 void pbft_subclient_unanswered(struct pbft_client *c, u64 now);
-void pbft_subclient_probe_answered(struct pbft_client *c, u32 replica, u64 now);
 void pbft_subclient_renew(struct pbft_client *c, u64 now);
 
 /* send.c */
@@ -480,11 +473,6 @@ void pbft_client_to_all(struct pbft_client *c, const void *data, u32 len);
 void pbft_client_hello(struct pbft_client *c, u64 to);
 /* Retransmit the last HELLO unchanged, so that answers to either copy count. */
 void pbft_client_resend_hello(struct pbft_client *c, u64 to);
-/*
- * Probe whether the replicas in @to run an old release without support for sub-clients. Sub-clients
- * let several processes share a key (subclient.c).
- */
-void pbft_client_probe(struct pbft_client *c, u64 to);
 /* Tell all replicas that the session has ended, and that its id is free. They do not answer. */
 void pbft_client_last_hello(struct pbft_client *c);
 /*

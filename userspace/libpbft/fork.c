@@ -205,7 +205,6 @@ static void reopen_client(struct pbft_client *c)
 		pbft_packer_reset(c);
 	c->left_behind = pbft_subclient_begin(c);
 	c->stale = c->left_behind;
-	c->sub.must_share = true;
 	if (!c->stale)
 		pbft_client_new_session(c, now_ns());
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Packs several reads into one READ message. Unlike packed writes, this does not have to be enabled
- * for the whole cluster, because a replica of an earlier release merely refuses such a READ.
+ * Packs several reads into one READ message. Unlike packed writes, this needs no query beforehand,
+ * because a replica that cannot unpack such a READ merely refuses it.
  */
 #include <errno.h>
 
@@ -145,7 +145,7 @@ void pbft_pack_read_failed(struct pbft_client *c, u64 parts)
 
 /*
  * The replicas have refused a packed READ. Resend its reads one by one and pause packing, because
- * the replicas may be of an earlier release that does not understand a packed READ.
+ * they are likely to refuse the next one too.
  */
 void pbft_pack_read_refused(struct pbft_client *c, u64 parts)
 {

@@ -636,8 +636,6 @@ static bool handle_hello_ack(struct pbft_client *c,
 {
 	if (!authentic(c, m, head, now))
 		return false;
-	if (le64_to_cpu(m->session) == PBFT_HELLO_PROBE)
-		pbft_subclient_probe_answered(c, head->sender, now);
 	/* Ignore a HELLO-ACK that answers an earlier HELLO or is a replay. */
 	if (le64_to_cpu(m->session) != c->hello_session)
 		return true;

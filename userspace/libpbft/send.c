@@ -343,20 +343,6 @@ void pbft_client_resend_hello(struct pbft_client *c, u64 to)
 	send_hello(c, to);
 }
 
-/*
- * Send a special HELLO to the replicas in @to, to find out whether their release is too old to let
- * processes share a client key. An old replica ignores a HELLO unless the sequence number exceeds
- * that of every earlier HELLO under the same key, from any process. So take the sequence number
- * from the wall clock.
- */
-void pbft_client_probe(struct pbft_client *c, u64 to)
-{
-	struct pbft_transport *t = c->transport;
-
-	t->prober = c->id;
-	transmit_hello(c, to, c->id, t->machine, clock_ns(CLOCK_REALTIME) >> 1, PBFT_HELLO_PROBE);
-}
-
 void pbft_client_last_hello(struct pbft_client *c)
 {
 	transmit_hello(c, all_replicas(c), c->sender, c->transport->machine, PBFT_HELLO_LAST,

@@ -101,9 +101,9 @@ void pbft_subclient_end(struct pbft_client *c)
 
 /*
  * Lock the next client id that is free on this machine, or return false. Try the registered id
- * first, because replicas of every release accept it. Then try the sub-client ids, the extra ids
- * for processes that share a key. The starting point depends on the machine's id, so that machines
- * rarely compete for an id and each machine reuses its own old sessions.
+ * first, and then the sub-client ids, the extra ids for processes that share a key. The starting
+ * point among those depends on the machine's id, so that machines rarely compete for an id and each
+ * machine reuses its own old sessions.
  */
 static bool lock_next_index(struct pbft_client *c)
 {
@@ -117,8 +117,6 @@ static bool lock_next_index(struct pbft_client *c)
 		s->locked = set_lock(c, s->index, F_WRLCK);
 	}
 	c->sender = pbft_subclient(c->id, s->index);
-	s->unconfirmed = s->index;
-	t->old_replicas = 0;
 	return s->locked;
 }
 
@@ -141,11 +139,9 @@ bool pbft_subclient_move(struct pbft_client *c, u64 now)
 {
 	if (!client_may_move(c))
 		return false;
-	if (c->begun) {
-		/* Skip the registered id. It is nearly always in use, even if its lease is forgotten. */
+	/* Skip the registered id. It is nearly always in use, even if its lease is forgotten. */
+	if (c->begun)
 		c->sub.tried = 1;
-		c->sub.must_share = true;
-	}
 	/* Some replicas may have granted us the id, which its real holder needs. */
 	pbft_client_last_hello(c);
 	if (lock_next_index(c)) {
@@ -157,52 +153,15 @@ bool pbft_subclient_move(struct pbft_client *c, u64 now)
 	return true;
 }
 
-/* ---- falling back for replicas whose release lacks sub-clients -------------------------- */
-
-/*
- * Stop using a sub-client id, and use the client's registered id as earlier releases do. If several
- * processes share this key, the one with the newest session then locks out the others. With
- * must_share set, the client fails with -ESTALE instead of replacing another process's session.
- */
-static void stop_sharing(struct pbft_client *c, u64 now)
-{
-	const bool must_share = c->sub.must_share;
-
-	pbft_subclient_release(c);
-	c->sub = (struct subclient){ 0 };
-	c->sender = c->id;
-	if (must_share)
-		pbft_client_end_stale(c);
-	else
-		pbft_client_new_session(c, now);
-}
-
-void pbft_subclient_probe_answered(struct pbft_client *c, u32 replica, u64 now)
-{
-	c->transport->old_replicas |= BIT_ULL(replica);
-	if (c->sub.unconfirmed && pbft_has_honest(&c->voters, c->transport->old_replicas))
-		stop_sharing(c, now);
-}
-
 void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 {
-	const u64 old = c->sub.unconfirmed ? c->transport->old_replicas : 0;
-	const u64 confirmed = client_accepted_by(c);
-	const bool overdue = now - c->held_since > c->cluster->cfg.t_base;
-
-	if (pbft_has_honest(&c->voters, old) ||
-	    (overdue && old && pbft_is_quorum(&c->voters, confirmed | old))) {
-		stop_sharing(c, now);
-	} else if (overdue && c->replaced &&
-		   pbft_is_quorum(&c->voters, confirmed | c->replaced)) {
-		/*
-		 * Some replicas have granted our id to us, and others have granted it to another
-		 * machine with the same key or know a newer session, so try the next id.
-		 */
+	/*
+	 * If some replicas have granted our id to us, and others have granted it to another machine
+	 * with the same key or know a newer session, try the next id.
+	 */
+	if (now - c->held_since > c->cluster->cfg.t_base && c->replaced &&
+	    pbft_is_quorum(&c->voters, client_accepted_by(c) | c->replaced))
 		pbft_subclient_move(c, now);
-	} else if (c->sub.unconfirmed) {
-		pbft_client_probe(c, c->hello_wait);
-	}
 }
 
 /*

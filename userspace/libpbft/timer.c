@@ -307,8 +307,6 @@ void pbft_client_hello_acked(struct pbft_client *c, u32 replica, u64 now)
 	c->hello_wait &= ~(1ull << replica);
 	c->accepted |= BIT_ULL(replica);
 	pbft_client_outbid(c);
-	if (pbft_is_quorum(&c->voters, client_accepted_by(c)))
-		c->sub.unconfirmed = false;
 	if (!c->newest && pbft_has_survivor(&c->voters, client_accepted_by(c))) {
 		c->newest = c->hello_session;
 		c->newest_at = now;
@@ -438,12 +436,11 @@ void pbft_client_hold(struct pbft_client *c, u64 now)
  * which only requests that were never sent can go on in another one. So wait for as many as a
  * request needs to complete anyway: f + 1, or a quorum with ReadOnly.
  *
- * Wait for a quorum in two more cases. Replicas of earlier releases drop requests from sub-clients.
- * And if a replica has refused the HELLO, the client may do better with another id.
+ * Also wait for a quorum if a replica has refused the HELLO, because another id may do better.
  */
 static bool is_accepted(const struct pbft_client *c)
 {
-	if (c->cluster->cfg.read_only || c->sub.unconfirmed || (c->replaced && client_may_move(c)))
+	if (c->cluster->cfg.read_only || (c->replaced && client_may_move(c)))
 		return pbft_is_quorum(&c->voters, client_accepted_by(c));
 	return c->newest;
 }

@@ -413,8 +413,6 @@ static struct pbft_client *destination_client(struct pbft_transport *t, const vo
 	case PBFT_READ_REPLY:
 		return client_by_sender(t, le32_to_cpu(((const struct pbft_reply *)data)->client));
 	case PBFT_HELLO_ACK:
-		if (le64_to_cpu(((const struct pbft_hello_ack *)data)->session) == PBFT_HELLO_PROBE)
-			return client_by_id(t, t->prober);
 		return client_by_hello(t, le64_to_cpu(((const struct pbft_hello_ack *)data)->session));
 	case PBFT_REPORT:
 		return client_by_id(t, t->query_client);

@@ -68,13 +68,6 @@ struct pbft_transport {
 	 * machine at a time. 0: not chosen yet.
 	 */
 	u64 machine;
-	/* Bitmap of the replicas whose release is too old to let processes share a client key. */
-	u64 old_replicas;
-	/*
-	 * The client that last asked the replicas whether processes may share a key. Their answers
-	 * are passed to this client.
-	 */
-	u32 prober;
 	bool shared;		/* the transport was opened for several clients */
 	bool closing;		/* free the transport when its last client is closed */
 	bool calling;		/* a callback is running */

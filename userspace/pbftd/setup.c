@@ -218,7 +218,7 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
  */
 static bool is_tentative_by_default(const struct options *o, const struct pbft_backend *b)
 {
-	return b->read_only && b->confirms && o->db && !o->exec.service &&
+	return b->read_only && o->db && !o->exec.service &&
 	       !b->open_clients && o->store.sync != PBFT_SYNC_ALWAYS;
 }
 

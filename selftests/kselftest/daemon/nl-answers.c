@@ -621,7 +621,7 @@ static void test_doorbell(void)
 	close(fd);
 	nl->ring->doorbell = -1;
 	ok(is_well() && !pbft_nl_ring_answers_left(nl->ring),
-	   "without a doorbell, as with an older module, the daemon sends ANSWERS");
+	   "without a doorbell, as without /proc, the daemon sends ANSWERS");
 }
 
 static void test_answer_ring(void)

@@ -254,17 +254,6 @@ static void test_history(void)
 	}
 }
 
-static void test_releases(void)
-{
-	const u8 op[15] = { MVCC_MAGIC, MVCC_OP_PAGE, [14] = MVCC_SPLIT };
-	const struct answer page = { LONG, .seq = 10 };
-	const struct answer unknown = { (char []){ MVCC_MAGIC, PBFT_MVCC_MALFORMED }, 2, .seq = 10 };
-
-	check("an earlier release's refusal to split a page", false, op, sizeof(op), page, unknown);
-	check("a split page among such refusals", false, op, sizeof(op), unknown, page);
-	check("a forged split", true, op, sizeof(op), page, ANSWER(OTHER, .seq = 10));
-}
-
 static void test_polls(void)
 {
 	const u8 op[] = { MVCC_MAGIC, MVCC_OP_EVENTS };
@@ -547,7 +536,6 @@ int main(void)
 	test_dropped();
 	test_reads();
 	test_history();
-	test_releases();
 	test_polls();
 	test_status();
 	test_packed();

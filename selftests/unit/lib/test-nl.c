@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * What the netlink library sends, and how it reports errors. The mock kernel knows attributes
- * only up to a given number, like an older module.
+ * only up to a given number, like a module before 0.5.0.
  */
 #include <errno.h>
 #include <string.h>
@@ -16,7 +16,8 @@ static struct pbft_nl nl;
 static struct pbft_cluster cluster;
 static const struct pbft_nl_setup setup = { .cluster = &cluster };
 static int known;		/* the highest attribute type that the mock module knows */
-static u32 asked, taken;	/* messages sent so far; attributes in the last one */
+static u32 asked;		/* messages sent so far */
+static bool answers_rest;	/* the answer to BIND has PBFT_A_REST */
 
 /*
  * Build the error that netlink's policy check returns for @attr in @sent, and let the library parse
@@ -46,15 +47,20 @@ int __wrap_pbft_nl_transact(struct pbft_nl *to, struct nl_msg *msg, nl_message_f
 	int rem, rc = 0;
 
 	asked++;
-	taken = 0;
 	nl_for_each(a, nlh, rem) {
-		taken++;
 		if (nla_type(a) > known)
 			rc = rc ?: refuse(nlh, a, "Unknown attribute type");
 		else if (nla_type(a) == PBFT_A_NAME && nla_len(a) > PBFT_NAME_MAX + 1)
 			rc = rc ?: refuse(nlh, a, "Attribute failed policy validation");
 		else if (nla_type(a) == PBFT_A_MTU && nla_get_u32(a) == 1)
 			rc = rc ?: refuse(nlh, a, "integer out of range");
+	}
+	if (!rc && fn) {
+		nla_put_u32(msg, PBFT_A_ID, 1);
+		nla_put_u32(msg, PBFT_A_PEER_MTU, 1000);
+		if (answers_rest)
+			nla_put_u32(msg, PBFT_A_REST, 0);
+		rc = fn(arg, nlmsg_hdr(msg));
 	}
 	nlmsg_free(msg);
 	return rc;
@@ -74,44 +80,34 @@ static int set(int last)
 	return pbft_nl_set(&nl, "x", &setup);
 }
 
-static void test_older(void)
+static void test_set(void)
 {
-	u32 all;
-
-	ok(!set(PBFT_A_MAX) && asked == 1, "a current module is sent all attributes");
-	all = taken - 4;
-	ok(!set(PBFT_A_LEAVING) && taken == all + 3,
-	   "a module without encryption is sent all other attributes");
-	cluster.encrypt = 1;
-	ok(set(PBFT_A_LEAVING) == -EINVAL && error_is("Encrypt: Unknown attribute type"),
-	   "SET fails if the cluster is encrypted and the module lacks encryption");
-	cluster.encrypt = 0;
-	ok(!set(PBFT_A_TURN) && taken == all + 1,
-	   "a module without fault models and weights is sent all other attributes");
-	cluster.cfg.weight[3] = 2;
-	ok(set(PBFT_A_TURN) == -EINVAL,
-	   "SET fails if a replica has a weight and the module lacks weights");
-	cluster.cfg.weight[3] = 0;
-	ok(!set(PBFT_A_ROOM) && taken == all,
-	   "a module without proposer rotation is sent all other attributes");
-	cluster.cfg.turn = 1;
-	ok(set(PBFT_A_ROOM) == -EINVAL && error_is("Turn: Unknown attribute type"),
-	   "SET fails if Turn is on and the module lacks proposer rotation");
-	cluster.cfg.turn = 0;
-	ok(!set(PBFT_A_RECOVERY) && taken == all - 1,
-	   "a module without unordered reads is sent all other attributes");
-	ok(!set(PBFT_A_FETCH_TOTAL) && taken == all - 2,
-	   "a module without proactive recovery is sent all other attributes");
-	cluster.recovery = PBFT_RECOVERY_MIN;
-	ok(!set(PBFT_A_RECOVERY) && taken == all - 1,
-	   "SET with Recovery succeeds on an older module that supports it");
-	ok(set(PBFT_A_FETCH_TOTAL) == -EINVAL && error_is("Recovery: Unknown attribute type"),
-	   "SET fails if Recovery is on and the module lacks it");
-	cluster.recovery = 0;
+	ok(!set(PBFT_A_MAX), "a module that knows all attributes takes a SET");
+	ok(set(PBFT_A_LEAVING) == -EINVAL && asked == 1 && error_is(NL_OLD_MODULE),
+	   "one that does not is named as too old, without a retry");
 	cluster.mtu = 1;
-	ok(set(PBFT_A_MAX) == -EINVAL && asked == 1 && error_is("Mtu: integer out of range"),
-	   "an out-of-range attribute is reported by name, without a retry");
+	ok(set(PBFT_A_MAX) == -EINVAL && error_is("Mtu: integer out of range"),
+	   "an out-of-range attribute is reported by name");
 	cluster.mtu = 0;
+}
+
+static int bind_to(int last, bool rest)
+{
+	struct pbft_nl_bound bound;
+
+	known = last;
+	answers_rest = rest;
+	pbft_nl_use_at_vote(&nl, true);
+	return pbft_nl_bind(&nl, "x", &(struct pbft_nl_head){ 0 }, true, &bound);
+}
+
+static void test_bind(void)
+{
+	ok(bind_to(PBFT_A_AT_VOTE - 1, false) == -EPROTONOSUPPORT && error_is(NL_OLD_MODULE),
+	   "a module that refuses an attribute of BIND is named as too old");
+	ok(bind_to(PBFT_A_MAX, false) == -EPROTONOSUPPORT && error_is(NL_OLD_MODULE),
+	   "so is one that answers as that of 0.4.0 does");
+	ok(!bind_to(PBFT_A_MAX, true), "the answer of 0.5.0 is accepted");
 }
 
 static void test_name(void)
@@ -125,7 +121,8 @@ static void test_name(void)
 
 int main(void)
 {
-	test_older();
+	test_set();
+	test_bind();
 	test_name();
 	return done_testing();
 }

@@ -41,8 +41,7 @@ ctl init a b c d
 check "invite follows PBFT_CLUSTER" invite_with rescued/cluster.conf one
 check "or refuses another cluster" exits 2 'another cluster' invite_with app/cluster.conf two
 
-pbftctl change -c rescued/cluster.conf set Retain=1h >next 2>warned
-check "Retain warns of older clients" grep -q '0.2.0 or older' warned
+pbftctl change -c rescued/cluster.conf set Retain=1h >next
 check "an unsigned change" exits 1 'pbftctl sign' pbftctl submit next -c rescued/cluster.conf -k rescued/client.key
 check "a client's key signs" exits 1 admin.key pbftctl sign next -c rescued/cluster.conf -k rescued/client.key
 check "machines with commas" exits 2 blanks pbftctl init a,b,c,d -o commas

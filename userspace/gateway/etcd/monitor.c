@@ -51,8 +51,8 @@ void monitor_result(struct gateway *g, int err, s64 revision)
 }
 
 /*
- * From cluster version 3 on, STATUS tells every gateway that the store is full. Before that, and
- * for a write that is large beside a small store, we know only our own refusals.
+ * STATUS tells every gateway that the store is full. Of a write that is large beside a small store,
+ * we know only our own refusals.
  */
 void monitor_response(struct gateway *g, int err, const struct pbft_mvcc_response *res)
 {

@@ -25,21 +25,21 @@ extern "C" {
 #endif
 
 #define PBFT_MVCC_LONG_KEY_MAX	4096		/* a key has 1 to this many bytes */
-#define PBFT_MVCC_KEY_MAX	500		/* the same limit before cluster version 3 */
+#define PBFT_MVCC_KEY_MAX	500		/* the longest prefix for pbft_mvcc_prefix() */
 #define PBFT_MVCC_VALUE_MAX	(1536 * 1024)
 #define PBFT_MVCC_REQUEST_MAX	(1552 * 1024)	/* max. bytes of an encoded request */
-#define PBFT_MVCC_LIST_MAX	128	/* max. comparisons, or requests in one branch */
-/* Maximum number of comparisons and requests in a whole transaction, nested ones included. */
+/* Transactions within these two limits have a shorter encoding, and can share an operation. */
+#define PBFT_MVCC_LIST_MAX	128
 #define PBFT_MVCC_ENTRIES_MAX	1024
 /*
- * From cluster version 4 on, these replace the two limits above. The branches that one execution
- * takes may have PBFT_MVCC_LONG_LIST_MAX requests together.
+ * The most comparisons or requests in one list, and in a whole transaction, nested ones included.
+ * The branches that one execution takes may have PBFT_MVCC_LONG_LIST_MAX requests together.
  */
 #define PBFT_MVCC_LONG_LIST_MAX		1024
 #define PBFT_MVCC_LONG_ENTRIES_MAX	4096
 #define PBFT_MVCC_DEPTH_MAX	32	/* deepest nesting of transactions */
 #define PBFT_MVCC_LEASE_KEYS_MAX	(1 << 24)	/* max. keys attached to one lease */
-/* Before cluster version 3, the most keys that one request may delete, or that a lease may have. */
+/* The most keys that one request may delete, apart from one large range. */
 #define PBFT_MVCC_KEYS_MAX	16384
 #define PBFT_MVCC_TTL_MIN	2	/* seconds; a shorter TTL is raised to this */
 #define PBFT_MVCC_TTL_MAX	9000000000ll

@@ -151,10 +151,6 @@ static inline uint32_t pbft_client(struct pbft_op *op)
 static inline int pbft_open_key(struct pbft_op *op, struct pbft_bytes *key)
 {
 	*key = pbft_text("");
-	/*
-	 * An older pbftd lacks open_key(). It has no open clients either, so pbft_client() never
-	 * returns 0 there, and open_key() is not called.
-	 */
 	return pbft_client(op) ? 0 : op->calls->open_key(op, key);
 }
 

@@ -9,9 +9,9 @@
 
 #include "certificate.h"
 
+/* pbftctl of release 0.5.0 turns Encrypt on only if every voter has this. */
 #define PBFT_SUPPORTS_ENCRYPT	0x01
 
-/* Daemons of earlier releases leave some or all of these fields zero. */
 union pbft_requirements {
 	struct pbft_digest digest;
 	struct {

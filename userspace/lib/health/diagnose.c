@@ -305,10 +305,10 @@ static u64 hear_instead(const struct pbft_health_query *s, u32 id)
 	return set;
 }
 
-/* A peer that answers our queries gets our messages. One that is too old to answer is believed. */
+/* A peer that answers our queries gets our messages. */
 static bool reaches_quorum(const struct pbft_health_query *s)
 {
-	u64 set = BIT_ULL(s->self) | OURS(s, older);
+	u64 set = BIT_ULL(s->self);
 	struct pbft_voters v;
 
 	voters_of(s, &v);

@@ -199,7 +199,7 @@ static bool differs(const struct pbft_health_query *s, u32 id)
 static bool reaches(const struct pbft_health_query *s, u32 by, u32 id)
 {
 	return by != id && pbft_health_receives(s, by, id) &&
-	       !(REPORTED(s, by, unanswered) & ~REPORTED(s, by, older) & BIT_ULL(id));
+	       !(REPORTED(s, by, unanswered) & BIT_ULL(id));
 }
 
 static enum pbft_member_state state_by_others(const struct pbft_health_query *s, u32 id)

@@ -135,11 +135,13 @@ static void put(struct writer *w, u16 type, const void *data, u32 len)
 	put2(w, type, NULL, 0, data, len);
 }
 
-static void result_put(struct writer *w, const struct pbft_result *r, u32 cost_max)
+#define COST_MAX	(U32_MAX >> PBFT_RESULT_COST_SHIFT)
+
+static void result_put(struct writer *w, const struct pbft_result *r)
 {
 	const u32 rest = (u32)r->rest.share << PBFT_REST_SHARE_SHIFT | r->rest.us;
 	const struct pbft_nl_result head = {
-		.status = r->status | min(r->cost, cost_max) << PBFT_RESULT_COST_SHIFT,
+		.status = r->status | min(r->cost, COST_MAX) << PBFT_RESULT_COST_SHIFT,
 	};
 
 	put2(w, PBFT_A_RESULT, &head, sizeof(head), r->data, r->len);
@@ -181,7 +183,7 @@ static int begin(struct pbft_nl *nl, struct writer *w, u8 cmd, u32 id, u64 seq,
 	put(w, PBFT_A_ID, &id, sizeof(id));
 	put(w, PBFT_A_SEQ, &seq, sizeof(seq));
 	for (u32 i = 0; i < count; i++)
-		result_put(w, &results[i], nl->cost_max);
+		result_put(w, &results[i]);
 	return 0;
 }
 

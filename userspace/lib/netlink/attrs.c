@@ -235,16 +235,13 @@ static int put_replicas(struct nl_msg *msg, const struct pbft_nl_setup *s)
 	return rc;
 }
 
-int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s,
-		      u16 last)
+int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s)
 {
 	const struct pbft_cluster *c = s->cluster;
 	int rc;
 
 	rc = nla_put_string(msg, PBFT_A_NAME, name);
-	for (size_t i = 0; i < ARRAY_SIZE(cluster_fields); i++)
-		if (cluster_fields[i].attr <= last)
-			rc |= field_put(msg, &cluster_fields[i], c);
+	rc |= put_fields(msg, cluster_fields, ARRAY_SIZE(cluster_fields), c);
 	rc |= nla_put_u32(msg, PBFT_A_SELF, s->self);
 	rc |= nla_put_u32(msg, PBFT_A_SERVICE, s->service);
 	if (s->service == PBFT_SERVICE_NULL)
@@ -256,20 +253,6 @@ int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl
 	for (u32 i = 0; i < c->n_clients; i++)
 		rc |= put_node(msg, PBFT_A_CLIENT, &c->clients[i], NULL);
 	return rc;
-}
-
-u16 pbft_nl_omit_newest(const struct pbft_cluster *c, u16 last)
-{
-	static const u8 zero[sizeof(c->cfg.weight)];
-	const struct field *f = cluster_fields;
-
-	for (size_t i = 0; i < ARRAY_SIZE(cluster_fields); i++)
-		if (cluster_fields[i].attr <= last && cluster_fields[i].attr > f->attr)
-			f = &cluster_fields[i];
-	/* The first release had all attributes up to PBFT_A_CLOCK_SKEW. */
-	if (f->attr <= PBFT_A_CLOCK_SKEW || memcmp((const char *)c + f->offset, zero, f->size))
-		return 0;
-	return f->attr - 1;
 }
 
 int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st)

@@ -5,8 +5,7 @@
 
 #include "priv.h"
 
-static int set(struct pbft_nl *nl, const char *name,
-	       const struct pbft_nl_setup *setup, u16 last)
+static int set(struct pbft_nl *nl, const char *name, const struct pbft_nl_setup *setup)
 {
 	size_t nodes = setup->cluster->n_replicas + setup->cluster->n_clients;
 	struct nl_msg *msg;
@@ -16,7 +15,7 @@ static int set(struct pbft_nl *nl, const char *name,
 			  4096 + strlen(name) + 128 * nodes);
 	if (!msg)
 		return -ENOMEM;
-	if (pbft_nl_setup_put(msg, name, setup, last)) {
+	if (pbft_nl_setup_put(msg, name, setup)) {
 		explicit_bzero(nlmsg_hdr(msg), nlmsg_hdr(msg)->nlmsg_len);
 		nlmsg_free(msg);
 		return pbft_nl_fail(nl, -EMSGSIZE,
@@ -42,7 +41,6 @@ int pbft_nl_set(struct pbft_nl *nl, const char *name,
 {
 	struct pbft_nl_instance *in = NULL;
 	struct pbft_nl_setup s = *setup;
-	u16 last = PBFT_A_MAX;
 	int rc;
 
 	if (nl->control)
@@ -50,11 +48,9 @@ int pbft_nl_set(struct pbft_nl *nl, const char *name,
 	if (has_host_names(s.cluster) && !pbft_nl_get(nl, name, &in) && in &&
 	    in->st.state != PBFT_STATE_DOWN)
 		s.running = &in->cluster;
-	rc = set(nl, name, &s, last);
-	/* An older module rejects the whole message, so retry without the newest attributes. */
-	while (rc == -EINVAL && strstr(nl->error, "Unknown attribute type") &&
-	       (last = pbft_nl_omit_newest(s.cluster, last)))
-		rc = set(nl, name, &s, last);
+	rc = set(nl, name, &s);
+	if (rc == -EINVAL && strstr(nl->error, NL_UNKNOWN_ATTRIBUTE))
+		pbft_nl_fail(nl, rc, NL_OLD_MODULE);
 	pbft_nl_instance_free(in);
 	return rc;
 }

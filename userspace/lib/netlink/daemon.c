@@ -19,6 +19,7 @@ struct bind_arg {
 	struct pbft_nl_bound *out;
 	struct nl_ring *ring;	/* a new ring, which moves to nl->ring if BIND succeeds */
 	bool id, mtu;
+	bool rest;		/* PBFT_A_REST, by which a module of 0.5.0 or later shows itself */
 };
 
 static int on_bound(void *arg, struct nlmsghdr *nlh)
@@ -35,10 +36,7 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 	pbft_nl_ring_free(ba->nl->ring);
 	ba->nl->ring = ba->ring;
 	ba->ring = NULL;
-	ba->out->batch_limit = 0;
 	ba->out->cache = 0;
-	ba->nl->cost_max = 0;
-	ba->out->has_proposed_time = false;
 	nl_for_each(a, nlh, rem) {
 		if (nla_type(a) == PBFT_A_ID)
 			ba->id = pbft_nl_u32(a, &ba->out->id);
@@ -48,12 +46,8 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 			pbft_nl_u32(a, &ba->out->batch_limit);
 		else if (nla_type(a) == PBFT_A_CACHE)
 			pbft_nl_u32(a, &ba->out->cache);
-		else if (nla_type(a) == PBFT_A_COSTS)
-			ba->nl->cost_max = U32_MAX >> PBFT_RESULT_COST_SHIFT;
-		else if (nla_type(a) == PBFT_A_PROPOSED_TIME)
-			ba->out->has_proposed_time = true;
 		else if (nla_type(a) == PBFT_A_REST)
-			ba->out->takes_rests = true;
+			ba->rest = true;
 	}
 	return 0;
 }
@@ -113,6 +107,8 @@ int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 	}
 	rc = pbft_nl_transact(nl, msg, on_bound, &ba);
 	pbft_nl_ring_free(ba.ring);
+	if (rc ? rc == -EINVAL && strstr(nl->error, NL_UNKNOWN_ATTRIBUTE) : !ba.rest)
+		return pbft_nl_fail(nl, -EPROTONOSUPPORT, NL_OLD_MODULE);
 	if (rc)
 		return rc;
 	if (!ba.id || !ba.mtu)

@@ -50,7 +50,7 @@ int pbft_nl_health_query(struct pbft_nl *nl, const char *name, struct pbft_healt
 		nla_put_flag(msg, PBFT_A_PASSIVE);
 	rc = msg ? pbft_nl_transact(nl, msg, on_health, &sa) : -ENOMEM;
 	if (rc == -EOPNOTSUPP)
-		return pbft_nl_fail(nl, rc, "the module is older than this program: load the module of the same release");
+		return pbft_nl_fail(nl, rc, NL_OLD_MODULE);
 	if (!rc && s->self >= s->n)
 		return pbft_nl_fail(nl, -EBADMSG, "the replica's health report is malformed");
 	return rc;

@@ -181,14 +181,7 @@ const char *pbft_nl_event_name(u32 event);	/* "new-view", ... */
 
 struct pbft_nl_bound {
 	u32 id;				/* the instance's id, for the functions below */
-	/*
-	 * The maximum size of a batch in bytes. It is 0 if the module is too old to report it. The
-	 * daemon must then not send PBFT_A_ROOM, the last batch for which its store is sure to have
-	 * space.
-	 */
-	u32 batch_limit;
-	bool has_proposed_time;		/* batches will have PBFT_A_PROPOSED_TIME */
-	bool takes_rests;		/* results may have PBFT_A_REST */
+	u32 batch_limit;		/* the maximum size of a batch in bytes */
 	/*
 	 * Size of the module's cache of read results, in bytes. If it is 0, the daemon must not
 	 * send invalidation tags, the hashes of the keys that a write has changed.
@@ -206,18 +199,14 @@ struct pbft_nl_bound {
  * messages. If @size is 0, they use only the socket.
  */
 void pbft_nl_use_ring(struct pbft_nl *nl, u32 size);
-/* Does the module have /proc/net/pbft? Those that do also send PBFT_CMD_CONFIRM. */
-bool pbft_nl_has_doorbell(void);
 /*
  * Choose whether later calls of pbft_nl_bind() request these features:
  * - The daemon announces its journal format.
  * - The daemon sends its answers through a shared-memory ring.
  * - The daemon may put results into the module's read cache before any client asks for them.
- *
- * An older module that lacks them fails such a call with -EINVAL.
  */
 void pbft_nl_use_extensions(struct pbft_nl *nl, bool use);
-/* The same for PBFT_A_AT_VOTE, which modules before 0.4.0 lack. */
+/* The same for PBFT_A_AT_VOTE. */
 void pbft_nl_use_at_vote(struct pbft_nl *nl, bool use);
 /* Is a message from the kernel waiting in the shared ring? This makes no system call. */
 bool pbft_nl_pending(const struct pbft_nl *nl);
@@ -228,8 +217,8 @@ bool pbft_nl_pending(const struct pbft_nl *nl);
 bool pbft_nl_wait_ring(struct pbft_nl *nl, int ms);
 /*
  * In one system call, pass on the gathered answers and sleep up to PBFT_WAIT_MS for a message in
- * the ring. Return true if there is one; the caller must then call pbft_nl_dispatch(). The module
- * may lack this call, so it does not replace pbft_nl_flush().
+ * the ring. Return true if there is one; the caller must then call pbft_nl_dispatch(). The call
+ * needs a file in /proc, so it does not replace pbft_nl_flush().
  */
 bool pbft_nl_answer_and_wait(struct pbft_nl *nl);
 
@@ -242,7 +231,8 @@ bool pbft_nl_answer_and_wait(struct pbft_nl *nl);
  * @out: filled in when 0 is returned
  *
  * This waits for the kernel's reply. Messages that the kernel has already sent after it are kept
- * for pbft_nl_dispatch(), so call that once before polling the descriptor.
+ * for pbft_nl_dispatch(), so call that once before polling the descriptor. A module of a release
+ * before 0.5.0 is refused with -EPROTONOSUPPORT.
  */
 int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 		 const struct pbft_nl_head *head, bool tentative, struct pbft_nl_bound *out);
@@ -268,8 +258,7 @@ int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *
 int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 		      const struct pbft_read_answer *ans, const struct pbft_cache_hints *hints);
 /*
- * Send @data to @peer, split into at most 16 datagrams. All but the last have @each bytes. An older
- * module refuses more than one datagram with -EINVAL.
+ * Send @data to @peer, split into at most 16 datagrams. All but the last have @each bytes.
  */
 int pbft_nl_peer_send_gso(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
 			  u32 each);

@@ -44,9 +44,8 @@ struct pbft_nl {
 	struct nl_ring *ring;
 	bool at_vote;			/* the next pbft_nl_bind() has PBFT_A_AT_VOTE */
 	u32 ring_size;			/* the ring size that the next pbft_nl_bind() asks for */
-	/* BIND enables the newer features: see pbft_nl_use_extensions(). */
+	/* BIND enables the optional features: see pbft_nl_use_extensions(). */
 	bool extensions;
-	u32 cost_max;			/* of a result; 0 if the module takes no costs */
 	u32 id;				/* id of the instance that the daemon is bound to */
 	bool gathers;			/* answers are held back until pbft_nl_flush() */
 	int gather_rc;			/* the first send error, which pbft_nl_flush() returns */
@@ -54,6 +53,10 @@ struct pbft_nl {
 	u8 gather[NL_GATHER] __aligned(NLMSG_ALIGNTO);
 	char error[320];
 };
+
+/* The kernel's words for an attribute that the module does not know, and our explanation. */
+#define NL_UNKNOWN_ATTRIBUTE	"Unknown attribute type"
+#define NL_OLD_MODULE		"the module is older than release 0.5.0: load the module of this release"
 
 /* Called for each received message. A negative return value ends the receiving with that error. */
 typedef int (*nl_message_fn)(void *arg, struct nlmsghdr *nlh);
@@ -114,12 +117,8 @@ bool pbft_nl_status_parse(struct pbft_nl_status *st, const struct nlmsghdr *nlh)
 /* Parse the attributes of the GET or SET message @nlh into @in. Return 0 or -errno. */
 int pbft_nl_instance_parse(struct pbft_nl_instance *in, const struct nlmsghdr *nlh);
 
-/*
- * Add the attributes of SET to @msg, omitting the cluster settings above the attribute @last, which
- * an older module does not know. This and the next three functions return 0 if everything fits.
- */
-int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s,
-		      u16 last);
+/* Add the attributes of SET to @msg. This and the next three return 0 if everything fits. */
+int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s);
 /*
  * For a userspace replica's replies: add to @msg the attributes of an EVENT, of a GET, or of a
  * SURVEY (the replicas' health reports), respectively.
@@ -127,14 +126,6 @@ int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl
 int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s);
-/*
- * Return the @last with which PBFT_CMD_SET may be retried, or 0 if it may not be.
- *
- * An older module rejects settings that it does not know, so each retry leaves out one more. That
- * is allowed only if the setting is 0 in @c, because the older module acts as if it were 0.
- * Settings that every module knows are never left out.
- */
-u16 pbft_nl_omit_newest(const struct pbft_cluster *c, u16 last);
 
 /* Copy the value of attribute @a. Return false if it has the wrong length. */
 bool pbft_nl_u32(const struct nlattr *a, u32 *v);

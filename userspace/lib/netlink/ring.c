@@ -119,11 +119,6 @@ u32 pbft_nl_ring_answers_left(const struct nl_ring *ring)
 	return ring->answers_tail - __atomic_load_n(&ring->answers->head, __ATOMIC_ACQUIRE);
 }
 
-bool pbft_nl_has_doorbell(void)
-{
-	return !access(DOORBELL, F_OK);
-}
-
 void pbft_nl_ring_doorbell(struct nl_ring *ring, u32 id)
 {
 	u32 left = pbft_nl_ring_answers_left(ring), before = 0;

@@ -101,7 +101,6 @@ static int send_from(struct mvcc_call *c, struct pbft_slice from)
 {
 	const struct pbft_mvcc_request *rq = &c->rq;
 	enum mvcc_mode way = from.len ? MVCC_BULK : MVCC_READ;
-	const enum mvcc_mode of_leases = mvcc_has_bulk(c->task.m) ? MVCC_RENEWAL : MVCC_ORDERED;
 	const u8 opcode = rq->type | (from.len > MVCC_SHORT_BOUND_MAX ? MVCC_LONG : 0) |
 			  (rq->flags ? MVCC_ALONE : 0);
 	u8 buf[MVCC_LONG_FIELDS_MAX];
@@ -115,12 +114,12 @@ static int send_from(struct mvcc_call *c, struct pbft_slice from)
 	case PBFT_MVCC_GRANT:
 		mvcc_put(&w, rq->lease, 8);
 		mvcc_put(&w, rq->ttl, 8);
-		way = of_leases;
+		way = MVCC_RENEWAL;
 		break;
 	case PBFT_MVCC_RENEW:
 	case PBFT_MVCC_REVOKE:
 		mvcc_put(&w, rq->lease, 8);
-		way = rq->type == PBFT_MVCC_RENEW ? MVCC_RENEWAL : of_leases;
+		way = MVCC_RENEWAL;
 		break;
 	case PBFT_MVCC_LEASE:
 		mvcc_put(&w, rq->lease, 8);

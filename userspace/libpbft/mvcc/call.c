@@ -55,7 +55,6 @@ static void end_request(struct mvcc_call *c)
 	mvcc_arena_free(&c->candidates);
 	mvcc_ahead_free(&c->ahead);
 	free(c->encoded.w.out);
-	free(c->truncated.w.out);
 }
 
 void mvcc_call_abandon(struct mvcc_call *c)
@@ -86,19 +85,6 @@ void mvcc_call_fail_result(struct mvcc_call *c, int err)
 	mvcc_call_finish(c, err > 0 && c->encoded.writes ? -ENODATA : err);
 }
 
-/* Before cluster version 3 there are no long keys, so truncated bounds select the same keys. */
-static void restart_truncated(struct mvcc_call *c)
-{
-	swap(c->encoded, c->truncated);
-	c->key_max = PBFT_MVCC_KEY_MAX;
-	if (c->encoded.w.out) {
-		mvcc_call_restart(c);
-		return;
-	}
-	c->task.m->old_limit = PBFT_MVCC_LONG_KEY;
-	mvcc_call_finish(c, PBFT_MVCC_LONG_KEY);
-}
-
 static void executed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
 {
 	struct mvcc_call *c = to_call(t);
@@ -106,8 +92,6 @@ static void executed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader
 	release_slot(c);
 	if (err == MVCC_BUSY || err == MVCC_NO_UPLOAD)
 		mvcc_call_retry(c);
-	else if (err == PBFT_MVCC_OTHER_SERVICE && c->encoded.long_keys)
-		restart_truncated(c);
 	else if (err)
 		mvcc_call_finish(c, err);
 	else
@@ -278,9 +262,7 @@ static int prepare(struct mvcc_call *c)
 	if (c->rq.type > PBFT_MVCC_TXN)
 		return c->rq.type > PBFT_MVCC_STATUS ? -EINVAL : 0;
 	mvcc_count_recall(c);
-	err = mvcc_encode(&c->encoded, &c->rq, c->key_max);
-	if (c->encoded.long_keys && mvcc_encode(&c->truncated, &c->rq, PBFT_MVCC_KEY_MAX) == -ENOMEM)
-		err = -ENOMEM;
+	err = mvcc_encode(&c->encoded, &c->rq);
 	if (!err)
 		mvcc_copy_request(&c->request_arena, &c->rq);
 	return err ?: c->request_arena.err;
@@ -303,9 +285,8 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 		.response.type = rq->type, .arena.limit = m->memory_limit,
 		.request_arena.limit = SIZE_MAX, .rq = *rq, .expires = expires_at(now_ns(), timeout),
 		.done = done, .arg = arg, .slot = -1, .candidates.limit = m->memory_limit,
-		.key_max = PBFT_MVCC_LONG_KEY_MAX, .ahead.arena.limit = SIZE_MAX,
+		.ahead.arena.limit = SIZE_MAX,
 	};
-	m->old_limit = 0;
 	if (rq->flags & PBFT_MVCC_PAGED) {
 		c->arena.limit = min_t(size_t, m->memory_limit, PAGED_LIMIT);
 		c->candidates.limit = c->arena.limit;

@@ -20,7 +20,7 @@ static struct mvcc_count *entry_of(const struct mvcc_call *c, u64 revision, stru
 	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 
 	mvcc_put(&w, revision, 8);
-	mvcc_encode_range(&w, key, c->rq.end, PBFT_MVCC_LONG_KEY_MAX);
+	mvcc_encode_range(&w, key, c->rq.end);
 	pbft_result_digest(of, 0, buf, w.len);
 	return &c->task.m->counts[of->b[0] % COUNTS];
 }

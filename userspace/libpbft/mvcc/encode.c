@@ -7,7 +7,7 @@
 
 struct encoder {
 	struct pbft_kv_writer w;
-	u32 entries, key_max;
+	u32 entries;
 	bool writes, long_list, ranges;
 	u8 long_keys;
 };
@@ -30,11 +30,11 @@ u32 mvcc_range_limit(const struct pbft_mvcc_request *rq)
 	return rq->limit > 0 && rq->limit <= U32_MAX ? rq->limit : 0;
 }
 
-u8 mvcc_encode_range(struct pbft_kv_writer *w, struct pbft_slice key, struct pbft_slice end,
-		     u32 key_max)
+u8 mvcc_encode_range(struct pbft_kv_writer *w, struct pbft_slice key, struct pbft_slice end)
 {
-	mvcc_put_range(w, mvcc_truncate(key, key_max + 1), mvcc_truncate(end, key_max + 1));
-	return key_max > PBFT_MVCC_KEY_MAX && (mvcc_is_long(key) || mvcc_is_long(end)) ? MVCC_LONG : 0;
+	mvcc_put_range(w, mvcc_truncate(key, PBFT_MVCC_LONG_KEY_MAX + 1),
+		       mvcc_truncate(end, PBFT_MVCC_LONG_KEY_MAX + 1));
+	return mvcc_is_long(key) || mvcc_is_long(end) ? MVCC_LONG : 0;
 }
 
 static bool is_slice(struct pbft_slice s)
@@ -63,7 +63,7 @@ static int encode_compare(struct encoder *e, const struct pbft_mvcc_compare *c)
 		return err ?: -EINVAL;
 	mvcc_put(&e->w, c->field, 1);
 	mvcc_put(&e->w, c->relation, 1);
-	e->long_keys |= mvcc_encode_range(&e->w, c->key, c->end, e->key_max);
+	e->long_keys |= mvcc_encode_range(&e->w, c->key, c->end);
 	if (c->field == PBFT_MVCC_VALUE)
 		mvcc_put_string(&e->w, c->value);
 	else
@@ -134,9 +134,10 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 		mvcc_put_string(w, rq->value);
 		mvcc_put(w, rq->lease, 8);
 		e->long_keys |= mvcc_is_long(rq->key) ? MVCC_LONG : 0;
-		return rq->end.len ? -EINVAL : rq->key.len > e->key_max ? PBFT_MVCC_LONG_KEY : 0;
+		return rq->end.len ? -EINVAL :
+		       rq->key.len > PBFT_MVCC_LONG_KEY_MAX ? PBFT_MVCC_LONG_KEY : 0;
 	}
-	e->long_keys |= mvcc_encode_range(w, rq->key, rq->end, e->key_max);
+	e->long_keys |= mvcc_encode_range(w, rq->key, rq->end);
 	if (rq->type == PBFT_MVCC_RANGE) {
 		mvcc_put(w, max_t(s64, rq->revision, 0), 8);
 		mvcc_put(w, mvcc_range_limit(rq), 4);
@@ -145,14 +146,14 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 }
 
 /* Encode twice: first without a buffer, to find the size, and then into a buffer of that size. */
-int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, u32 key_max)
+int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq)
 {
-	struct encoder e = { .key_max = key_max };
+	struct encoder e = { 0 };
 	const int err = encode_request(&e, rq, 0);
 
 	if (err || e.w.len > PBFT_MVCC_REQUEST_MAX)
 		return err ?: PBFT_MVCC_TOO_LARGE;
-	e = (struct encoder){ .w = { malloc(e.w.len), e.w.len, 0 }, .key_max = key_max };
+	e = (struct encoder){ .w = { malloc(e.w.len), e.w.len, 0 } };
 	if (!e.w.out)
 		return -ENOMEM;
 	encode_request(&e, rq, 0);

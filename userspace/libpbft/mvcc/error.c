@@ -3,7 +3,8 @@
 #include "priv.h"
 
 static const char *const messages[] = {
-	[PBFT_MVCC_MALFORMED] = "the request is malformed",
+	[PBFT_MVCC_MALFORMED] =
+		"the request is malformed, or the cluster's version is below 6: upgrade the replicas before their clients",
 	[PBFT_MVCC_EMPTY_KEY] = "the key is empty",
 	[PBFT_MVCC_LONG_KEY] =
 		"the key is too long: the limit is 4096 bytes, and 17 fewer for the name of a lock",
@@ -27,15 +28,6 @@ static const char *const messages[] = {
 	[PBFT_MVCC_DENIED] = PBFT_DENIED_TEXT "the client's role does not allow the request",
 };
 
-#define UPGRADED	" until the cluster's upgrade is finished: see pbftctl doctor"
-
-static const char *const messages_of_old_cluster[] = {
-	[PBFT_MVCC_LONG_KEY] = "the key is too long: the limit is 500 bytes" UPGRADED,
-	[PBFT_MVCC_TOO_MANY_OPS] =
-		"the transaction has too many operations: the limit is 1024 in one execution, and only 128 in a list and 1024 in all" UPGRADED,
-	[PBFT_MVCC_LEASE_FULL] = "the lease has too many keys: the limit is 16777216, and only 16384" UPGRADED,
-};
-
 const char *pbft_mvcc_strerror(int err)
 {
 	if (err > 0)
@@ -56,9 +48,6 @@ const char *pbft_mvcc_strerror(int err)
 
 int mvcc_note_denial(struct pbft_mvcc *m, int err, const struct mvcc_reader *r)
 {
-	/* The client has checked a request against the present limits before it sent it. */
-	if (err == PBFT_MVCC_TOO_MANY_OPS || err == PBFT_MVCC_LEASE_FULL)
-		m->old_limit = err;
 	if (err == PBFT_MVCC_DENIED)
 		snprintf(m->denial, sizeof(m->denial), "%.*s", (int)r->left, r->p);
 	return err;
@@ -66,7 +55,5 @@ int mvcc_note_denial(struct pbft_mvcc *m, int err, const struct mvcc_reader *r)
 
 const char *pbft_mvcc_explain(const struct pbft_mvcc *m, int err)
 {
-	if (m && err && err == m->old_limit)
-		return messages_of_old_cluster[err];
 	return m && err == PBFT_MVCC_DENIED && *m->denial ? m->denial : pbft_mvcc_strerror(err);
 }

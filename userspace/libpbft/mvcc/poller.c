@@ -19,9 +19,6 @@
  */
 #define UNWATCHED_PAGES	16
 #define UNWATCHED_PAUSE	(10 * NSEC_PER_MSEC)
-/* A cluster before version 4 refuses these flags. They are tried again after this time. */
-#define V4_FLAGS	(MVCC_LIST_DELETED | MVCC_WITNESS)
-#define V4_RETRY	(60 * NSEC_PER_SEC)
 
 static mvcc_reply_fn page_arrived;
 
@@ -55,7 +52,7 @@ static u32 flags_to_send(const struct mvcc_poller *f)
 {
 	const bool brief = f->kind < MVCC_POLL_PREVIOUS && f->replies >= SHARED_REPLIES;
 
-	return (f->flags & ~(brief ? PBFT_MVCC_PREV_KV : 0)) | (f->v4 ? V4_FLAGS : 0) |
+	return (f->flags & ~(brief ? PBFT_MVCC_PREV_KV : 0)) | MVCC_LIST_DELETED | MVCC_WITNESS |
 	       (is_inside_revision(f) ? MVCC_NO_WAIT : 0);
 }
 
@@ -79,16 +76,13 @@ static void poll_events(struct mvcc_poller *f)
 	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 
 	f->sent_at = now_ns();
-	f->v4 = f->cursor.len || f->sent_at >= ws->v4_from;
 	mvcc_put(&w, flags_to_send(f), 1);
 	mvcc_put_pos(&w, f->at);
 	mvcc_put(&w, rest ? f->at.rev : f->through, 8);
 	mvcc_put(&w, rest ? 0 : f->task.m->client->batch, 8);
 	mvcc_put_range(&w, f->span.range.key, f->span.range.end);
-	if (f->v4) {
-		mvcc_put(&w, ws->witness, 8);
-		mvcc_put(&w, ws->fingerprint, 8);
-	}
+	mvcc_put(&w, ws->witness, 8);
+	mvcc_put(&w, ws->fingerprint, 8);
 	if (f->permissions || f->cursor.len)
 		mvcc_put(&w, f->permissions, 8);
 	mvcc_put_bytes(&w, f->cursor.data, f->cursor.len);
@@ -259,18 +253,13 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	struct mvcc_pos end;
 	bool more, renewed;
 
-	if (err == PBFT_MVCC_MALFORMED && f->v4 && !f->cursor.len) {
-		ws->v4_from = now_ns() + V4_RETRY;
-		poll_events(f);
-		return;
-	}
 	if (err) {
 		refused(f, err, mvcc_get(r, 8));
 		return;
 	}
 	end = mvcc_get_pos(r);
 	more = mvcc_get(r, 1);
-	fingerprint = f->v4 ? mvcc_get(r, 8) : 0;
+	fingerprint = mvcc_get(r, 8);
 	decode_events(f, r);
 	if (f->arena.err || r->bad || mvcc_before(end, f->at)) {
 		finish(f, f->arena.err ?: -EBADMSG, 0);

@@ -19,8 +19,8 @@
 enum mvcc_mode {
 	/*
 	 * A lease renewal. It is an ordered operation that is sent before all other queued ones, so
-	 * that a long queue does not let the lease expire. Where grants and revocations can be combined
-	 * with renewals, they go the same way.
+	 * that a long queue does not let the lease expire. Grants and revocations can be combined
+	 * with renewals, so they go the same way.
 	 */
 	MVCC_RENEWAL,
 	MVCC_ORDERED,
@@ -30,7 +30,6 @@ enum mvcc_mode {
 	MVCC_MODES,
 };
 
-#define MVCC_OLD_RETRY	(10 * NSEC_PER_SEC)	/* after which what the cluster lacks is tried again */
 #define MVCC_POLLS	4	/* maximum number of long polls in flight */
 /* Large values are fetched in portions of about this size, where not all are needed at once. */
 #define MVCC_PORTION	(2u << 20)
@@ -65,8 +64,6 @@ struct pbft_mvcc {
 	u32 in_flight[MVCC_MODES];
 	/* Of the operations in flight; for MVCC_BULK, of the results that they expect. */
 	u32 bytes[MVCC_MODES];
-	u64 old_until;		/* until then, assume that the cluster lacks version 5 */
-	u64 unsplit_until;	/* and until then, that the replicas lack MVCC_SPLIT */
 	bool blocked;		/* @client cannot take another operation for now */
 	struct list_head tasks;
 	struct list_head dormant;	/* tasks that only need to be ended at the close */
@@ -83,7 +80,6 @@ struct pbft_mvcc {
 	struct list_head wait_to_grow;
 
 	struct mvcc_watches *watches;	/* NULL until the first watch is opened */
-	int old_limit;		/* the error that a limit of an earlier cluster version has caused */
 	char denial[PBFT_ROLE_REFUSAL_MAX];	/* the reason for the latest PBFT_MVCC_DENIED */
 };
 
@@ -112,16 +108,10 @@ void mvcc_task_end(struct mvcc_task *t);
  * MVCC_OP_REQUESTS, @fields holds one request, which may be sent together with others. Return 0 or
  * -ENOMEM.
  *
- * MVCC_SPARSE may be added to @opcode, and is left out where the cluster lacks version 5. An operation
- * of that version gets PBFT_MVCC_MALFORMED there, and mvcc_has_bulk() is then false for a while.
+ * MVCC_SPARSE may be added to @opcode.
  */
 int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct pbft_kv_writer *fields,
 	      mvcc_reply_fn *fn, void *arg);
-
-static inline bool mvcc_has_bulk(const struct pbft_mvcc *m)
-{
-	return !m->old_until || now_ns() >= m->old_until;
-}
 
 /* Extract one request's result from the result of MVCC_OP_REQUESTS. Return its code, or -errno. */
 int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one);
@@ -170,7 +160,6 @@ struct mvcc_fetch {
 	size_t count, bytes;
 	size_t next, offset;	/* index in @missing and offset of the next piece to request */
 	u32 in_flight;
-	bool singly;		/* the cluster lacks MVCC_OP_VALUES */
 	struct mvcc_piece *spare;	/* the records of reads that have been answered */
 	struct mvcc_arena *arena;
 	int (*check)(struct mvcc_task *t);	/* if set, an error from it ends the fetch early */
@@ -199,11 +188,10 @@ struct mvcc_encoding {
 	u32 entries;			/* its comparisons and requests */
 };
 
-/* Check a RANGE, PUT, DELETE or TXN request, and encode it for keys of up to @key_max bytes. */
-int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, u32 key_max);
+/* Check a RANGE, PUT, DELETE or TXN request, and encode it. */
+int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq);
 /* Encode a range for such keys. Return MVCC_LONG if the operation needs that, or else 0. */
-u8 mvcc_encode_range(struct pbft_kv_writer *w, struct pbft_slice key, struct pbft_slice end,
-		     u32 key_max);
+u8 mvcc_encode_range(struct pbft_kv_writer *w, struct pbft_slice key, struct pbft_slice end);
 /*
  * Copy to @a the parts of @rq that are needed to complete its response. Values and comparisons are
  * not copied.
@@ -256,9 +244,6 @@ struct mvcc_call {
 	struct mvcc_arena candidates;	/* keys of a sorted range that may yet miss its limit */
 	struct pbft_mvcc_request rq;
 	struct mvcc_encoding encoded;
-	/* What replaces @encoded if the cluster has no long keys yet. Empty if the request puts one. */
-	struct mvcc_encoding truncated;
-	u32 key_max;			/* the longest key that we assume the cluster to have */
 	u64 known_count;		/* of the range's keys, if an earlier page has told; or 0 */
 	size_t omitted;			/* bytes of the values that the pages have left out */
 	u32 refusals;			/* how often the request has been answered BUSY */

@@ -228,11 +228,6 @@ static void send_again(struct flight *f, enum mvcc_mode way)
 	list_move_tail(&op->node, queue_of(op->task, way));
 }
 
-static bool needs_bulk(u8 opcode)
-{
-	return opcode & MVCC_SPARSE || (opcode >= MVCC_OP_VALUES && opcode <= MVCC_OP_MANY);
-}
-
 static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	struct mvcc_reader r = { result, len, false };
@@ -243,14 +238,7 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	while (err == -ETIMEDOUT && f->way != MVCC_ORDERED && f->way != MVCC_RENEWAL &&
 	       !list_empty(&f->ops))
 		send_again(f, f->way);
-	if (!err) {
-		err = code_of(&r, status);
-		if (err == PBFT_MVCC_MALFORMED && needs_bulk(f->opcode) && f->m) {
-			f->m->old_until = now_ns() + MVCC_OLD_RETRY;
-			while (!list_empty(&f->ops))
-				send_again(f, f->way);
-		}
-	}
+	err = err ?: code_of(&r, status);
 	while (!list_empty(&f->ops))
 		finish_op(f, err, &r);
 	free(f);
@@ -352,7 +340,7 @@ static u32 pack(struct pbft_mvcc *m, enum mvcc_mode way, struct pbft_kv_writer *
 		sparse |= op->sparse;
 		count++;
 	}
-	if (sparse && mvcc_has_bulk(m))
+	if (sparse)
 		w->out[1] |= MVCC_SPARSE;
 	return count;
 }
@@ -375,7 +363,7 @@ static u32 pack_brief(struct pbft_mvcc *m, enum mvcc_mode way, struct pbft_kv_wr
 		mvcc_put_bytes(w, op->fields, op->len);
 		count++;
 	}
-	return count > 1 && mvcc_has_bulk(m) ? count : 0;
+	return count > 1 ? count : 0;
 }
 
 /*
@@ -465,8 +453,6 @@ static int submit_flight(struct pbft_mvcc *m, enum mvcc_mode way, struct flight 
 	}
 	f->opcode = buf[1];
 	f->bytes = way == MVCC_BULK ? next_bulk_bytes(m) : w.len;
-	if (needs_bulk(f->opcode) && !mvcc_has_bulk(m))
-		return PBFT_MVCC_MALFORMED;
 	return submit(m->client, buf, w.len, 0, answered, f);
 }
 
@@ -497,7 +483,7 @@ static void send_next(struct pbft_mvcc *m, enum mvcc_mode way)
 	}
 	if (err)
 		answered(f, err, 0, NULL, 0);
-	else if (op->opcode == MVCC_OP_VALUES || op->opcode == MVCC_OP_VALUE)
+	else if (op->opcode == MVCC_OP_VALUES)
 		mvcc_fetch_sent(op->task, op->arg);
 }
 

@@ -211,17 +211,14 @@ static int send_page(struct mvcc_call *c, u32 flags, u32 limit, struct mvcc_rang
 	mvcc_put_pos(&w, p->at);
 	mvcc_put(&w, mvcc_range_flags(p->rq) | flags, 1);
 	mvcc_put(&w, limit, 4);
-	opcode = MVCC_OP_PAGE | mvcc_encode_range(&w, range.key, range.end, c->key_max) |
+	opcode = MVCC_OP_PAGE | mvcc_encode_range(&w, range.key, range.end) |
 		 (range.end.len && !(flags & MVCC_SPLIT) ? MVCC_SPARSE : 0);
 	return mvcc_send(&c->task, range.end.len ? MVCC_BULK : MVCC_READ, opcode, &w, fn, arg);
 }
 
 static bool may_split(const struct mvcc_call *c, const struct mvcc_pages *p)
 {
-	const struct pbft_mvcc *m = c->task.m;
-
-	return p->rq->end.len && !selects(p) && m->client->cluster->cfg.read_only && mvcc_has_bulk(m) &&
-	       now_ns() >= m->unsplit_until;
+	return p->rq->end.len && !selects(p) && c->task.m->client->cluster->cfg.read_only;
 }
 
 static void request_page(struct mvcc_call *c)
@@ -367,11 +364,6 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	struct mvcc_call *c = to_call(t);
 	struct mvcc_ahead *a = &c->ahead;
 
-	if (err == PBFT_MVCC_MALFORMED && arg) {
-		t->m->unsplit_until = now_ns() + MVCC_OLD_RETRY;
-		request_page(c);
-		return;
-	}
 	if (err) {
 		fail(c, err);
 		return;

@@ -93,16 +93,11 @@ static int request_piece(struct mvcc_fetch *f, struct mvcc_task *t)
 		return f->arena->err;
 	f->spare = f->spare ? p->next : NULL;
 	*p = (struct mvcc_piece){ .fetch = f, .index = f->next, .offset = f->offset };
-	if (f->singly) {
-		p->len = take_values(f, &w, 1, MVCC_PIECE);
-		mvcc_put(&w, p->offset / MVCC_PIECE, 1);
-	} else {
-		mvcc_put(&w, p->offset, 8);
-		p->len = take_values(f, &w, min_t(u32, (pbft_read_op_max(c) - 10) / 12, MVCC_VALUES_MAX),
-				     min_t(u32, c->bulk.bytes / READS_PER_WINDOW, MVCC_PIECE));
-		mvcc_patch(&w, 4, p->len, 4);
-	}
-	err = mvcc_send(t, MVCC_BULK, f->singly ? MVCC_OP_VALUE : MVCC_OP_VALUES, &w, piece_arrived, p);
+	mvcc_put(&w, p->offset, 8);
+	p->len = take_values(f, &w, min_t(u32, (pbft_read_op_max(c) - 10) / 12, MVCC_VALUES_MAX),
+			     min_t(u32, c->bulk.bytes / READS_PER_WINDOW, MVCC_PIECE));
+	mvcc_patch(&w, 4, p->len, 4);
+	err = mvcc_send(t, MVCC_BULK, MVCC_OP_VALUES, &w, piece_arrived, p);
 	if (err) {
 		f->next = p->index;
 		f->offset = p->offset;
@@ -149,15 +144,6 @@ static void piece_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_r
 	struct mvcc_piece *p = arg;
 	struct mvcc_fetch *f = p->fetch;
 
-	if (err == PBFT_MVCC_MALFORMED && !f->singly) {
-		mvcc_task_cancel(t);
-		f->singly = true;
-		f->in_flight = 0;
-		f->next = 0;
-		f->offset = 0;
-		continue_fetch(f, t, 0);
-		return;
-	}
 	f->in_flight--;
 	if (!err && f->check)
 		err = f->check(t);

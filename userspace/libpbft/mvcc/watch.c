@@ -152,11 +152,6 @@ static void status_arrived(struct mvcc_task *t, void *range, int err, struct mvc
 	struct mvcc_watches *ws = t->m->watches;
 	u64 resume, permissions;
 
-	if (err == PBFT_MVCC_MALFORMED && !w->refused) {
-		w->refused = true;
-		mvcc_task_set_timer(t, 0);
-		return;
-	}
 	u.compacted = mvcc_get(r, 8);
 	mvcc_get(r, 8);		/* the store's size */
 	resume = mvcc_get(r, 8);
@@ -185,11 +180,11 @@ static void status_arrived(struct mvcc_task *t, void *range, int err, struct mvc
 
 /*
  * A watch of old revisions asks where its first event is. Of the others, only those of a client with a
- * role name their range, which replicas refuse before cluster version 3.
+ * role name their range.
  */
 static int send_status(struct pbft_mvcc_watch *w)
 {
-	const bool resumes = w->start && !w->cursor.next && !w->refused;
+	const bool resumes = w->start && !w->cursor.next;
 	struct mvcc_range *range = resumes || w->task.m->watches->permissions ? &w->cursor.span.range : NULL;
 	struct pbft_kv_writer fields = MVCC_FIELDS;
 

@@ -61,7 +61,6 @@ struct pbft_mvcc_watch {
 	bool member;		/* the group's cursor stands for @cursor */
 	bool checked;		/* the client may read the range, under watches->permissions */
 	bool paused, ended, closed;
-	bool refused;		/* the cluster lacks MVCC_OP_WATCH */
 	bool interrupted;	/* its timer is to end it: see mvcc_forget_history() */
 	pbft_mvcc_watch_fn fn;
 	void *arg;
@@ -91,7 +90,6 @@ struct mvcc_poller {
 	/* Deleted keys that the page omits, because nobody watched them; the end is empty if none. */
 	struct mvcc_range skipped;
 	bool spoiled;		/* a watch of those keys has appeared, so the page goes to nobody */
-	bool v4;		/* the last poll has had the flags of cluster version 4 */
 	u64 permissions;	/* those of the watches when this poller started */
 	u64 sent_at;
 	u32 replies;
@@ -118,7 +116,6 @@ struct mvcc_watches {
 	u64 pause;
 	/* The revision at which a poll has last stopped to wait for the events of a large deletion. */
 	u64 blocked;
-	u64 v4_from;			/* until this time, polls omit the flags of cluster version 4 */
 	u64 witness, fingerprint;	/* the latest revision that a poll has reached: see MVCC_WITNESS */
 	u64 unwatched;			/* consecutive pages that only had events of other keys */
 	/* The watch whose callback is running, and which must not be freed meanwhile. */

@@ -30,7 +30,6 @@ struct kernel {
 	struct pbft_nl_bound bound;
 	struct pbft_spin spin;
 	bool no_ring_logged;
-	bool no_gso;
 	bool has_read;		/* the last dispatch_tasks() has handled a READ */
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];
 	struct pbft_gso_queue gso_queue;
@@ -170,7 +169,6 @@ static void on_refused(void *arg, u32 cmd, int err, const char *text)
 {
 	struct kernel *k = arg;
 
-	k->no_gso |= cmd == PBFT_CMD_PEER_SEND && err == -EINVAL;
 	/*
 	 * Ignore the error if the command only sent a datagram to a peer or reported our status,
 	 * because the loss of either is harmless.
@@ -225,7 +223,6 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	who->mute = inst->st.flags & (PBFT_F_MUTE | PBFT_F_ASKING);
 	who->stall_log.start.genesis = inst->st.flags & PBFT_F_GENESIS;
 	who->open_clients = inst->cluster.open_clients;
-	who->confirms = pbft_nl_has_doorbell();
 	who->read_only = inst->cluster.cfg.read_only;
 	who->uses_limit_ids = pbft_cluster_uses_limit_ids(&inst->cluster);
 	who->uses_subclient_ids = pbft_cluster_uses_subclient_ids(&inst->cluster);
@@ -294,16 +291,8 @@ static int bind_with(struct kernel *k, const struct pbft_nl_head *head, u32 ring
 	pbft_nl_use_extensions(k->nl, true);
 	pbft_nl_use_at_vote(k->nl, k->b.at_vote);
 	rc = pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
-	if (rc == -EINVAL && k->b.at_vote) {
-		pbft_nl_use_at_vote(k->nl, false);
-		rc = pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
-	}
-	/*
-	 * On these errors, bind again without optional features such as the shared ring for
-	 * results. An older module may lack them, or RLIMIT_MEMLOCK may be too low for a second
-	 * ring.
-	 */
-	if (rc != -EINVAL && rc != -EDQUOT)
+	/* RLIMIT_MEMLOCK may be too low for a second ring, that of the results. */
+	if (rc != -EDQUOT)
 		return rc;
 	pbft_nl_use_extensions(k->nl, false);
 	return pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
@@ -324,8 +313,7 @@ static int bind_best(struct kernel *k, const struct pbft_nl_head *head)
 	 */
 	if (!rc || rc == -ENETDOWN || rc == -EBUSY)
 		return rc;
-	snprintf(why, sizeof(why), "%s",
-		 rc == -EINVAL ? "this module does not support a ring" : pbft_nl_error(k->nl));
+	snprintf(why, sizeof(why), "%s", pbft_nl_error(k->nl));
 	rc = bind_with(k, head, 0);
 	if (!rc && !k->no_ring_logged) {
 		pbft_log(LOG_NOTICE, "instance %s: receiving batches by netlink, which is slower, because the ring buffer shared with the module cannot be set up: %s", k->name, why);
@@ -346,16 +334,9 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	memcpy(nl_head.chain, head->chain.b, sizeof(nl_head.chain));
 	rc = b->link.no_ring ? bind_with(k, &nl_head, 0) : bind_best(k, &nl_head);
 	b->batch_limit = k->bound.batch_limit;
-	b->module_lacks = !k->bound.has_proposed_time ? PBFT_SINCE_PROPOSED_TIME :
-			  !k->bound.takes_rests ? PBFT_SINCE_SHARES : 0;
 	b->caches = k->bound.cache && !b->link.no_cache;
 	b->takes_entries = b->caches && k->bound.entries;
 	b->hints = (struct pbft_cache_hints){ 0 };
-	/*
-	 * The module's first release cannot send several datagrams in one command (GSO). Recognize
-	 * that release by the missing batch_limit.
-	 */
-	k->no_gso = b->link.no_offload || !b->batch_limit;
 	return nl_failed(k, "cannot bind the daemon to the instance", rc);
 }
 
@@ -613,7 +594,7 @@ static bool answer_and_wait(struct kernel *k, u64 *woke)
 	pbft_spin_on(&k->spin, now);
 	arrived = pbft_nl_answer_and_wait(k->nl);
 	*woke = now_ns();
-	/* An older module returns at once, which must not look like work that arrives quickly. */
+	/* A call that returns at once must not look like work that arrives quickly. */
 	if (!arrived)
 		k->spin.idle_since = 0;
 	return arrived;
@@ -626,7 +607,7 @@ static int kernel_poll(struct pbft_backend *b)
 	int n, rc;
 
 	kernel_gather(b, true);
-	k->gso_queue.open = !k->no_gso;
+	k->gso_queue.open = !b->link.no_offload;
 	do {
 		n = dispatch_tasks(k);
 	} while (n == 1 && k->has_read && answer_and_wait(k, &woke));

@@ -422,7 +422,6 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 	u->b.generation = opts->generation;
 	pbft_replica_set_key(u->replica, opts->generation);
 	u->b.open_clients = u->cluster->open_clients;
-	u->b.confirms = true;
 	u->b.read_only = u->cluster->cfg.read_only;
 	u->b.uses_limit_ids = pbft_cluster_uses_limit_ids(u->cluster);
 	u->b.uses_subclient_ids = pbft_cluster_uses_subclient_ids(u->cluster);

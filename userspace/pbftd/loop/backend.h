@@ -132,8 +132,6 @@ struct pbft_backend {
 	struct pbft_recovery_schedule schedule;	/* proactive recovery times; valid after bind() */
 	u8 generation;		/* our key generation; valid after bind() */
 	bool read_only;		/* the cluster has ReadOnly */
-	/* The replica confirms tentative batches and answers READs beside them; old modules do not. */
-	bool confirms;
 	bool open_clients;	/* the cluster has OpenClients; valid after bind() */
 	struct pbft_voters voters;	/* valid after bind() */
 	/*

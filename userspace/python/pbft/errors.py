@@ -22,9 +22,8 @@ class Replaced(Error):
     """This client's session has ended. The operation may have executed.
 
     Either this is a child of fork() and the operation or watch is its parent's, or another program
-    has started a newer session with the same client id. The latter happens if replicas or clients
-    of an earlier release take part, or if this client was cut off for half a minute while another
-    machine needed its id.
+    has started a newer session with the same client id. The latter happens if this client was cut
+    off for half a minute while another machine needed its id.
     """
 
 

@@ -94,7 +94,7 @@ static void print_as_client(struct probe *v, struct login *l)
 	struct json_object *unchecked, *o;
 	u32 count = 0;
 
-	if (probe_has_admins(v) && v->health.works && probe_may_share_key(v))
+	if (probe_has_admins(v) && v->health.works)
 		probe_connect(v, l);
 	if (probe_members(v))
 		count = ask_for_rows(probe_members(v), rows);

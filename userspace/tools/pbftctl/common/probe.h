@@ -83,8 +83,6 @@ int probe_begin_as_client(struct probe *v, const struct command *cmd, const char
 int probe_round_as_client(struct probe *v, bool until_all);
 /* Return a sentence with the possible reasons why no replica answers us as a client. */
 const char *probe_silence(const struct probe *v);
-/* With replicas of the first release, a second user of a key ends the session of the first. */
-bool probe_may_share_key(const struct probe *v);
 /* Open v->client, and try to fetch v->members. Return false with a message in @l->error. */
 bool probe_connect(struct probe *v, struct login *l);
 /*

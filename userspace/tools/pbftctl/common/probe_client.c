@@ -76,15 +76,6 @@ const char *probe_silence(const struct probe *v)
 	       "They are all down or unreachable from here, or they do not know this client's key and cluster file.";
 }
 
-bool probe_may_share_key(const struct probe *v)
-{
-	u64 first = 0;
-
-	for_each_replica(id, pbft_health_answered(&v->s))
-		first |= (u64)!strcmp(v->health.member[id].release, PBFT_RELEASE_UNNAMED) << id;
-	return !pbft_has_honest(PBFT_VOTERS(&v->cluster->cfg), first);
-}
-
 static void fetch_members(struct probe *v)
 {
 	static struct pbft_members_op op;

@@ -30,8 +30,6 @@ void query_stall_reason(const char *name, const struct pbft_nl_status *st, bool 
 	pbft_nl_close(nl);
 	if (!rc)
 		pbft_diagnosis(&s, &start, why);
-	/* The first module has no health query, so its status is all that can be known. */
-	why->counts |= rc == -EOPNOTSUPP;
 }
 
 void print_stall_reason(FILE *f, const char *before, const struct pbft_nl_status *st,

@@ -274,7 +274,6 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (name && is_path(name) && !stat(name, &sb) && S_ISREG(sb.st_mode))
 		return failed(cmd, "%s is a file, and NAME is a replica or its directory: a cluster file follows -c",
 			      name);
-	d.key_given = login.key_file;
 	pbft_control_timeout = CONTROL_TIMEOUT;
 	if (probes_as_client(name, &login))
 		return examine_as_client(cmd, &d, name, ns);

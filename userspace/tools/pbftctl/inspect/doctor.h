@@ -27,7 +27,6 @@ struct doctor {
 	u64 here, others;
 	u64 elapsed;			/* ns since the health queries began */
 	struct login *login;
-	bool key_given;			/* by -k, so that no application uses that key */
 	const char *operation;		/* the value of --operation, or NULL */
 	bool admins;			/* only pbftctl apply can alter the cluster file */
 

@@ -16,13 +16,10 @@ static void check_upgrade(struct doctor *d, u64 voters)
 
 	for_each_replica(id, voters)
 		older |= (u64)(le32_to_cpu(EXTRA(d, id)->version_max) < PBFT_CLUSTER_VERSION_MAX) << id;
-	/* A daemon that gives a version is of this release, so only its module can be older. */
-	if (older && (older != voters || ours->version_max) &&
-	    le32_to_cpu(ours->version) < PBFT_CLUSTER_VERSION_MAX)
+	if (older && le32_to_cpu(ours->version) < PBFT_CLUSTER_VERSION_MAX)
 		finding(d, NOTE, "release", WHOLE_CLUSTER,
-			"The upgrade is unfinished: the daemon or the module of %s is of an earlier release, so cluster version %u has not begun%s.\nInstall this release there, load its module if the replica uses one, and restart the replica.",
-			REPLICAS(older), PBFT_CLUSTER_VERSION_MAX,
-			ours->version ? "" : ", and roles, long keys and automatic compaction are off");
+			"The upgrade is unfinished: the daemon or the module of %s is of an earlier release, so cluster version %u has not begun.\nInstall this release there, load its module if the replica uses one, and restart the replica.",
+			REPLICAS(older), PBFT_CLUSTER_VERSION_MAX);
 }
 
 static void check_retention(struct doctor *d, u64 voters)
@@ -30,7 +27,7 @@ static void check_retention(struct doctor *d, u64 voters)
 	const struct pbft_daemon_extra *ours = EXTRA(d, d->s->self);
 	const __le64 wanted = ours->retain ?: ours->retain_option;
 	const u64 without = daemons_with(d, PBFT_DF_NO_RETAIN);
-	const char *remedy = d->admins && le32_to_cpu(ours->version) >= PBFT_SINCE_NAMES ?
+	const char *remedy = d->admins ?
 		"Let the cluster decide, with \"pbftctl apply set Retain=1h\" or Retain=forever. Or restart" :
 		"Restart";
 
@@ -59,17 +56,15 @@ static void check_time(struct doctor *d)
 	const u64 agreed = d->v->in->st.head.time;
 	const u64 skew = max_t(u64, d->v->cluster->cfg.clock_skew, PBFT_TIME_LEAD_MAX);
 	const bool built_in = !DAEMON(d, d->s->self)->program;
-	const bool handled = le32_to_cpu(EXTRA(d, d->s->self)->version) >= PBFT_SINCE_PROPOSED_TIME;
 	u64 latest = 0;
 
 	for_each_replica(id, d->reported)
 		latest = max(latest, le64_to_cpu(DAEMON(d, id)->clock));
 	if (agreed < latest || agreed - latest <= skew)
 		return;
-	finding(d, handled && built_in ? NOTE : WARNING, "agreed-time", WHOLE_CLUSTER,
+	finding(d, built_in ? NOTE : WARNING, "agreed-time", WHOLE_CLUSTER,
 		"The agreed time is %s ahead of all clocks, because those were once wrong. It does not advance until they reach it.\n%s",
 		duration_text(agreed - latest).s,
-		!handled ? "Changes of the members wait for a dead machine, and Redis' keys do not expire. Cluster version 4 ends that: upgrade all voters, and migrate to state format 2." :
 		built_in ? "Nothing is needed: what expires follows the clocks." :
 		"Your service sees that time, which never falls. If it needs the date, let its clients send that.");
 }

@@ -96,12 +96,6 @@ void doctor_standby_reads(struct doctor *d, u32 id, const struct pbft_daemon_rep
 			id);
 }
 
-static bool is_too_old(struct doctor *d, u32 id)
-{
-	return daemon_has(d, d->s->self, PBFT_DF_VERSION_3) &&
-	       !strncmp(d->daemons->release[id], PBFT_RELEASE_UNNAMED, PBFT_RELEASE_LEN);
-}
-
 static void standby(struct doctor *d, u32 id)
 {
 	const struct pbft_daemon_report *r = DAEMON(d, id), *ours = DAEMON(d, d->s->self);
@@ -109,10 +103,6 @@ static void standby(struct doctor *d, u32 id)
 	const u64 offset = max(theirs, local) - min(theirs, local);
 
 	doctor_standby_reads(d, id, r);
-	if (is_too_old(d, id))
-		finding(d, d->daemons->replaces ? PROBLEM : WARNING, "standby", id,
-			"The standby, replica %u, runs release " PBFT_RELEASE_UNNAMED ", which lacks the cluster's version, so it cannot replace a voter.\nUpgrade that machine.",
-			id);
 	if (le64_to_cpu(r->disk_free) <
 	    le64_to_cpu(ours->state_bytes) -
 		    min(le64_to_cpu(r->state_bytes), le64_to_cpu(ours->state_bytes)))
@@ -143,7 +133,7 @@ static void check_standbys(struct doctor *d)
 				"The daemon of the standby, replica %u, has published no report for %s.\nIt hangs, or its disk is full: read its log.",
 				id, duration_text(s->of[id].age).s);
 		else
-			unchecked(d, "standby", "the standby, replica %u: it has no report for this epoch, so no daemon runs there, or its release or its cluster file is older",
+			unchecked(d, "standby", "the standby, replica %u: it has no report for this epoch, so no daemon runs there, or its cluster file is older",
 				  id);
 	}
 	if (s->replaces && s->members == s->voters)
@@ -169,8 +159,7 @@ static void check_membership(struct doctor *d)
 		finding(d, WARNING, "change", id,
 			"A membership change has waited %s for replica %u: %s.\nRemove that cause, or cancel the change with \"pbftctl apply drop\".",
 			duration_text(waited).s, id, !reported ? "its daemon does not report" :
-			why->age ? LINE_TEXT(why) :
-			is_too_old(d, id) ? "its release is too old" : "it gives no reason");
+			why->age ? LINE_TEXT(why) : "it gives no reason");
 	}
 }
 

@@ -149,13 +149,9 @@ static bool check_outbound(struct doctor *d, u32 id)
 static void check_inbound(struct doctor *d, u32 id)
 {
 	const u64 timed_out = pbft_health_reporters(d->s, REPORTED_AT(unanswered), id);
-	const u64 older = pbft_health_reporters(d->s, REPORTED_AT(older), id);
 	const bool runs = d->v->health.member[id].heard < min_t(u64, now_ns() - d->v->began, 2 * NSEC_PER_SEC);
 
-	if (d->here ? older & d->here : older)
-		finding(d, NOTE, "older", id,
-			"Replica %u is reachable, but its release is too old to report its health.\nUpgrade it.", id);
-	else if (runs && (d->here || timed_out))
+	if (runs && (d->here || timed_out))
 		report_unreachable(d, id, timed_out | d->here, BIT_ULL(id));
 	else if (runs)
 		finding(d, WARNING, "no-answer", id,
@@ -258,7 +254,7 @@ static bool check_isolated(struct doctor *d)
 	const u32 self = d->s->self;
 	u64 heard = 0, ago = U64_MAX;
 
-	if (d->answered & d->others || REPORTED(d->s, self, refused) || REPORTED(d->s, self, older))
+	if (d->answered & d->others || REPORTED(d->s, self, refused))
 		return false;
 	for_each_replica(i, d->others) {
 		heard |= (u64)!!pbft_health_receivers(d->s, i) << i;

@@ -191,20 +191,11 @@ static sample_fn find_sample(const struct doctor *d)
 static const char *open_client(struct doctor *d)
 {
 	struct login *l = d->login;
-	/*
-	 * Without -k we would use the default client key, which an application may be using too. If
-	 * the replicas run an earlier release, connecting with that key would end the application's
-	 * session. Daemons of such a release send no reports.
-	 */
-	const bool shares = d->here ? d->daemons && !(d->answered & ~d->reported) :
-				      probe_may_share_key(d->v);
 
 	if (!d->v->health.works)
 		return "the cluster is stalled";
 	if (!l->key_file && !pbft_find_client_key(NULL, NULL, "", l->error, sizeof(l->error)))
 		return "run pbftctl doctor on a machine that has a client's key; a replica's machine should have none";
-	if (!d->key_given && !shares)
-		return "the check needs -k FILE, with a client key that no application uses";
 	if (!probe_connect(d->v, l))
 		return l->error;
 	return d->v->members.now && !probe_members(d->v) ? "a new epoch has begun, so try again" : NULL;

@@ -80,8 +80,6 @@ int validate_change(struct signing *s)
 		return failed(cmd, "%s%s", why, remedy(why));
 	s->after = now;
 	warn_of_overrides(cmd, ch);
-	if (now->retain && !c->retain)
-		failed(cmd, "warning: clients and gateways of 0.2.0 or older cannot read Retain, and are cut off by the next epoch: upgrade them first");
 	if (next && next->cfg.clock_skew && next->cfg.clock_skew <
 	    min_t(u64, NSEC_PER_MSEC, c->cfg.clock_skew ?: U64_MAX))
 		rc = failed(cmd, "with a ClockSkew below 1ms no batch would be accepted: is the unit right?");

@@ -10,7 +10,6 @@
 #include "tools/pbftctl/config/directory.h"
 #include "tools/pbftctl/config/new_cluster.h"
 #include "lockout.h"
-#include "supported.h"
 #include "session.h"
 #include "show_roles.h"
 #include "lib/config/setting.h"
@@ -18,7 +17,6 @@
 #include "tools/pbftctl/common/pbftctl.h"
 
 #define PAUSE_MS	100
-#define VERSION_WAIT	(10 * NSEC_PER_SEC)
 
 struct connection {
 	const struct command *cmd;
@@ -150,18 +148,6 @@ static int fetch_version(struct connection *t)
 	return rc;
 }
 
-/* A new cluster enables its version soon after it begins, so wait a little if one is @needed. */
-static int await_version(struct connection *t, bool needed)
-{
-	const u64 now = now_ns();
-	const u64 until = now + min_t(u64, VERSION_WAIT, (max(t->deadline, now) - now) / 2);
-	int rc;
-
-	while (!(rc = fetch_version(t)) && !t->m.version && needed && now_ns() < until)
-		poll(NULL, 0, PAUSE_MS);
-	return rc;
-}
-
 /* Describe the pending membership change, or return an empty string. */
 static const char *describe_pending(const struct pbft_members *m)
 {
@@ -269,20 +255,22 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 	const struct pbft_log_head head = { .seq = 1, .time = clock_ns(CLOCK_REALTIME) };
 	char why[PBFT_REFUSAL_MAX] = "out of memory";
 	const struct pbft_node *submitter;
-	int rc = fetch(t) ?: await_version(t, pbft_change_version(ch));
+	int rc = fetch(t) ?: fetch_version(t);
 
 	t->waits[0] = 0;
 	then->version = t->m.version;
 	if (rc)
 		return rc;
+	if (t->m.version < PBFT_CLUSTER_VERSION_MIN)
+		return failed(t->cmd, "the cluster's version is below %u: upgrade the replicas first, or use their release of pbftctl",
+			      PBFT_CLUSTER_VERSION_MIN);
 	if (ch->cluster == t->m.now->cfg.cluster && ch->number != t->m.now->change + 1ull)
 		return failed(t->cmd, "refused: change number %" PRIu64 " is %s: the next change must have number %u; \"pbftctl members\" updates a cluster file, with which you can write and sign the change again",
 			      ch->number, ch->number > t->m.now->change ? "too high" : "already used",
 			      t->m.now->change + 1);
 	if (pbft_members_decode(then, t->m.bytes, t->m.len) ||
 	    pbft_members_change(then, ch, &head, why) ||
-	    lockout_check(ch, &t->proofs, t->m.now, then->now, why) ||
-	    supported_check(ch, t->m.now, why))
+	    lockout_check(ch, &t->proofs, t->m.now, then->now, why))
 		return failed(t->cmd, "refused: %s%s", why,
 			      ch->n_signed ? "" : "; sign it with \"pbftctl sign FILE --key admin.key\"");
 	if (check_shared_roles(t->cmd, ch, &t->m, then))
@@ -491,14 +479,6 @@ const struct pbft_cluster *admin_pending(const struct admin_session *s)
 const struct pbft_role *admin_role(const struct admin_session *s, u32 client)
 {
 	return pbft_members_role(&s->t.m, client);
-}
-
-int admin_version(struct admin_session *s, u32 *version)
-{
-	const int rc = await_version(&s->t, s->t.m.now->state_format == 2);
-
-	*version = s->t.m.version;
-	return rc;
 }
 
 static int sign_alone(struct connection *t, struct pbft_change *ch, const char *path)

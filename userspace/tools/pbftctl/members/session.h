@@ -31,8 +31,6 @@ const struct pbft_cluster *admin_cluster(const struct admin_session *s);
 const struct pbft_cluster *admin_pending(const struct admin_session *s);
 /* Like admin_cluster(), for the role of @client, which is NULL if it is unrestricted. */
 const struct pbft_role *admin_role(const struct admin_session *s, u32 client);
-/* Get the cluster version, which is 0 if it is below 3. Wait a little if a new cluster has none yet. */
-int admin_version(struct admin_session *s, u32 *version);
 /*
  * Build a membership change that consists only of @step, sign it with the key in the file
  * @admin_key, and submit it. This does not wait for a new epoch.

@@ -320,7 +320,7 @@ static int read_old_client(struct invite *v, const struct pbft_cluster *c)
 static int register_client(struct invite *v, struct admin_session *s)
 {
 	const struct pbft_cluster *c = admin_cluster(s);
-	u32 id = INVITED_IDS + c->change + 1, version;
+	u32 id = INVITED_IDS + c->change + 1;
 	char name[PBFT_CLIENT_NAME_MAX + 32] = "";
 	u64 number;
 	int rc;
@@ -332,13 +332,13 @@ static int register_client(struct invite *v, struct admin_session *s)
 	while (pbft_cluster_client(c, id))
 		id++;
 	v->client_id = id;
-	rc = make_key(v->cmd, &v->key) ?: admin_version(s, &version);
+	rc = make_key(v->cmd, &v->key);
 	if (rc)
 		return rc;
 	if (pbft_number_from_text(&number, v->name, U64_MAX))
 		failed(v->cmd, "warning: the name %s would be taken for an id, so the client has only its id, %u",
 		       v->name, id);
-	else if (version >= PBFT_SINCE_NAMES)
+	else
 		sprintf(name, " name %u %s", id, v->name);
 	if (!v->role)
 		return submit_step(v, s, "client %u %s%s", id, v->key.public_key, name);
