@@ -3,11 +3,8 @@
 
 bench := selftests/bench
 
-progs += $(addprefix bench-,insn mac norep spin checkpoint fill)
+progs += $(addprefix bench-,insn checkpoint fill)
 bench-insn-src = $(bench)/insn.c $(bench)/insn-count.c
-bench-mac-src = $(bench)/mac.c
-bench-norep-src = $(bench)/norep.c $(bench)/result.c userspace/tools/bench/hist.c
-bench-spin-src = $(bench)/spin.c $(bench)/result.c userspace/tools/bench/hist.c
 bench-checkpoint-src = $(bench)/checkpoint.c
 bench-fill-src = $(bench)/fill.c
 progs += wan-link
@@ -46,13 +43,13 @@ bench-insn: $(B)/bin/bench-insn
 	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/insn.py $(if $(UPDATE),--update)
 
 .PHONY: bench-module
-## bench-module: build the modules that the benchmarks measure with
+## bench-module: build the module that the benchmarks measure with
 bench-module: modules
 	@mkdir -p $(B)/kmod/$(KVER)/floor
 	cp -asuf $(CURDIR)/$(bench)/floor/. $(B)/kmod/$(KVER)/floor/
 	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER)/floor $(KFLAGS) modules
 
-bench-progs := pbftctl pbftd pbft-kv pbft-bench bench-norep bench-spin bench-mac bench-insn
+bench-progs := pbftctl pbftd pbft-kv pbft-bench
 
 .PHONY: bench-machines
 ## bench-machines: count each machine's instructions in the cluster of init; ARGS goes to machines.py
@@ -70,24 +67,16 @@ bench-targets: bench-rival
 		wan-link)
 	$(with-rival) B=$(B) $(if $(PARTS),$(bench)/targets.py $(PARTS),$(bench)/targets.sh)
 
-bench: $(if $(BENCH_QUICK),,bench-targets)
-
-.PHONY: bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-crash \
-	bench-encrypt
+.PHONY: bench-peers bench-crash bench-encrypt
 bench-peers: bench-crash
-## bench: run bench-targets, then measure for 40 minutes more; BENCH_QUICK=1 is a smoke test
-## bench-journal: measure the cost of journals
-## bench-transfer: measure a state transfer
-## bench-store: compare the key-value store on kernel and userspace replicas
-## bench-kernel: run only the wall-clock cases of bench-store; prefer bench-machines
 ## bench-peers: compare the store with etcd and the systems in BENCH_PEERS
 ## bench-crash: compare FaultModel = crash with etcd
 ## bench-encrypt: measure the cost of encryption (five minutes)
-bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-crash bench-encrypt:
+bench-peers bench-crash bench-encrypt:
 	scripts/deps.sh build vm bench $(if $(filter bench-peers bench-crash,$@),peers)
 	$(MAKE) -s $(bench-progs:%=$(B)/bin/%)
-	$(MAKE) -s bench-module
-	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/run.py $(patsubst bench-%,--%,$(filter bench-%,$@))
+	$(MAKE) -s modules
+	B=$(B) $(bench)/run.py $(@:bench-%=--%)
 
 # `make bench-profile` shows where a cluster under load spends its processor time, by program and
 # function. guest.sh explains the names of clusters, such as k0.
@@ -99,7 +88,7 @@ WORK ?= 0/0
 ## bench-profile: profile a cluster under load: CLUSTER=k0 CLIENTS=256 DELAY=1ms
 bench-profile:
 	scripts/deps.sh build vm profile
-	$(MAKE) -s -j$(shell nproc) userspace bench-module
+	$(MAKE) -s -j$(shell nproc) userspace modules
 	B=$(B) $(bench)/run.py --profile $(CLUSTER) $(CLIENTS) $(DELAY) $(WORK)
 
 .PHONY: bench-snapshot

@@ -9,7 +9,7 @@ LEFT, LONGEST, BAR, ROW = 220, 400, 16, 48
 
 
 def draw(table: list[str]) -> str:
-    """Take the lines of machines.summary(), or under KVM those of benchlib.kernel.demo()."""
+    """Take the lines of machines.summary(), or under KVM those of benchlib.demo.summary()."""
     text = "\n".join(table)
     if rows := re.findall(r"^(.+?) +([\d.]+) +([\d.]+) +[\d.]+$", text, re.M):
         title = "Thousands of instructions that a client waits for (lower is better)"

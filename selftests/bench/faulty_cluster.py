@@ -42,9 +42,7 @@ def set_share(cluster: Joined) -> None:
 class Cluster(Joined):
     def __init__(self, stack: ExitStack, service: str = "mvcc",
                  daemons: Sequence[Path] = (PBFTD,) * 4) -> None:
-        # An earlier release cannot read a cluster file with Retain.
-        retain = "" if {daemon.parent for daemon in daemons} == {BIN} else "unset"
-        super().__init__(stack, MEMORY, ["--service", service], retain=retain)
+        super().__init__(stack, MEMORY, ["--service", service])
         self.service = service
         self.daemon = lambda i: daemons[i]
         self.injectors = [injector.create(self.dir / f"inject-{i}") for i in range(4)]

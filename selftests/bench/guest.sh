@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# guest.sh COMMAND...: the part of `make bench` that runs in a VM. It creates several clusters
+# guest.sh COMMAND...: the part of the benchmarks that runs in a VM. It creates several clusters
 # in network namespaces, and measures them alternately. Each measurement prints one line, "BENCH
 # NAME JSON" or "BENCH NAME NUMBERS".
 #
@@ -11,9 +11,6 @@
 #	u	userspace replicas with the null service
 #	j	like l, with a journal in mode sync, in a file in memory
 #	w	like j, with userspace replicas
-#	a s	like k, with a journal in mode async and sync, on a device in memory
-#	A S	like a and s, but each flush of the device takes FLUSH_MS plus up to one jiffy
-# The unreplicated baseline in the kernel is nk0.
 #
 # With two CPUs (PIN=1) the clients have the first, and all replicas share the second, including
 # their softirqs and work items. Requests can then queue up while a batch is being agreed, as
@@ -23,9 +20,6 @@
 . "$(dirname "$0")/../lib.sh"
 
 CLIENTS=100-355
-APPLICATIONS=
-FLOOR=/proc/net/pbft_floor
-NOREP_PORT=9000
 N=4
 NEXT_PORT=7000
 SET=
@@ -33,16 +27,12 @@ DAEMON_OPTIONS=
 MAC=siphash128
 ENCRYPTED=	# the names of the clusters that use HMAC-SHA256 and encryption, like pbftctl init
 BENCH_TIME="--seconds 1 --warmup 0.3"
-NOREP_TIME="0.3 1"
-SPIN_TIME=1
 PIN=
 DELAY=
 DELAY_OF_MANY=
 LAST_WORK=
 PROFILED=0/0
-DEVICE_MB=16
 FLUSH_MS=20
-FLUSHES=200
 SLOW_JOURNALS=	# set: the clusters j and w have their journals on devices with slow flushes
 ROLES=		# set: the cluster has an administrator, and machines.sh gives client 101 a role
 ON_CLIENTS=
@@ -84,7 +74,6 @@ start_daemon_of()
 	id=$1
 	shift
 	background "pbftd-$NAME-$id" ip netns exec "$NS$id" $ON_REPLICAS pbftd -i "$NAME" "$@"
-	eval "DAEMON_OF_$id=$PID"
 }
 
 # start_user_of I OPTION...: start replica I in userspace.
@@ -113,72 +102,20 @@ each()
 }
 
 kernel_null()	{ kernel_setconf "$2" --service null --null-reply "$1"; }
-# device I: create a journal device in memory, with slow flushes if the cluster asks for them
+# device I: create a journal device in memory, each flush of which takes FLUSH_MS
 device()
 {
-	truncate -s "${DEVICE_MB}M" "$T/$NAME-device$1" &&
+	truncate -s 32M "$T/$NAME-device$1" &&
 		DEVICE=$(losetup -f --show "$T/$NAME-device$1") || return 1
-	case $NAME in
-	[ASjw]*) ;;
-	*) return 0 ;;
-	esac
 	at="$DEVICE 0"
 	DEVICE=/dev/mapper/$NAME-$1
 	DM_DISABLE_UDEV=1 dmsetup create "$NAME-$1" \
-		--table "0 $((DEVICE_MB << 11)) delay $at 0 $at 0 $at $FLUSH_MS"
-}
-
-flush_often()
-{
-	device "$1" || bail "no device for flushes"
-	began=$(now)
-	# Use a single process, because starting one takes as long as a flush.
-	/bench/dd if=/dev/zero of="$DEVICE" bs=4096 count=$FLUSHES oflag=dsync 2>/dev/null ||
-		bail "$DEVICE cannot be written"
-	TOOK=$(($(now) - began))
-}
-
-# Report how long a flush of the slow device takes, both in total and beyond a flush of a device in
-# memory. Then count the flushes that an operation waits for.
-flushes()
-{
-	with_cluster s0 flush_often f
-	memory=$TOOK
-	with_cluster S0 flush_often f
-	say "flush 4096 $(((TOOK - memory) * 1000000)) $FLUSHES"
-	say "slow-flush 4096 $((TOOK * 1000000)) $FLUSHES"
-	with_cluster S0 waits
-}
-
-# Print how many votes of the primary and of one backup have waited for a journal flush.
-flush_waits()
-{
-	echo $(($(counter 0 flush_waits) + $(counter 1 flush_waits)))
-}
-
-# Report how many consecutive flushes a batch waits for, on its way through the primary's
-# PRE-PREPARE, a backup's PREPARE, and the COMMITs. Both replicas wait for the flush of their COMMIT
-# concurrently, so subtract one flush per batch.
-waits()
-{
-	load S0 0/0 1 first	# warm up, so that the replicas' startup is not counted
-	batches=$(counter 0 batches) waited=$(flush_waits)
-	load S0 0/0 1 waits
-	batches=$(($(counter 0 batches) - batches))
-	say "waits 0/0 $(($(flush_waits) - waited - batches)) $batches"
-}
-
-# journal_first MODE I: bring up the new kernel replica I, with a journal in this mode on a new
-# device.
-journal_first()
-{
-	device "$2" && kernel_up "$2" --genesis --journal "$DEVICE" --journal-mode "$1"
+		--table "0 $((32 << 11)) delay $at 0 $at 0 $at $FLUSH_MS"
 }
 
 kernel_first()	{ kernel_up "$1" --genesis; }
 null_daemon()	{ start_daemon_of "$2" --service null --null-reply "$1"; }
-# Start the pbftd of replica $1 on LMDB. It gets the replica's key so that it can vote for the
-# cluster version that lets clients pack several writes into one request.
+# Start the pbftd of replica $1 on LMDB. It gets the replica's key so that it can vote.
 store_daemon()
 {
 	id=$1
@@ -194,7 +131,7 @@ user_null()	{ start_user_of "$2" --service null --null-reply "$1"; }
 journal_file()
 {
 	if [ -n "$SLOW_JOURNALS" ]; then
-		DEVICE_MB=32 device "$1" && ln -s "$DEVICE" "$T/$NAME-journal$1"
+		device "$1" && ln -s "$DEVICE" "$T/$NAME-journal$1"
 	else
 		truncate -s 256M "$T/$NAME-journal$1"
 	fi
@@ -225,14 +162,12 @@ cluster()
 	k) each kernel_null "$2"; each kernel_first ;;
 	d) each kernel_setconf; each kernel_first; each null_daemon "$2" ;;
 	l) each kernel_setconf; each kernel_first; each store_daemon ;;
-	[aA]) each kernel_null "$2"; each journal_first async ;;
-	[sS]) each kernel_null "$2"; each journal_first sync ;;
 	j) each journal_file; each kernel_file ;;
 	w) each journal_file; each user_file; each user_waits ;;
 	u) each user_null "$2"; each user_waits ;;
 	esac
 	case $1 in
-	[kdlasASj]) KINDS=$(yes k | head -n "$N"); each wait_kernel_active ;;
+	[kdlj]) KINDS=$(yes k | head -n "$N"); each wait_kernel_active ;;
 	esac
 }
 
@@ -248,8 +183,6 @@ workload()
 	hot) WORK="-w get --key-space 16" ;;
 	large) WORK="-w put --value-size 50000 --key-space 16" ;;
 	cold) WORK="-w get --key-space 1000000000" ;;
-	first) WORK="-w get --sequential --key-space 1000000" ;;
-	storing) WORK="-w put --sequential --key-space 1000000" ;;
 	warming) WORK="-w get --depth 16" ;;
 	*) WORK="-w $1" ;;
 	esac
@@ -266,54 +199,6 @@ load()
 		bail "pbft-bench on $1, $2, $3 clients"
 	}
 	say "load ${4:-$1} $2 $3 $(tr -d '\n' <"$T/json")"
-}
-
-# Measure one client of the unreplicated service.
-norep()
-{
-	ip netns exec "${NS}c" $ON_CLIENTS bench-norep load "$(address 0)" $NOREP_PORT 0 1 \
-		$NOREP_TIME >"$T/json" || bail "bench-norep fails"
-	say "load nk0 0/0 1 $(cat "$T/json")"
-}
-
-# spin CLUSTER: measure the machine's own jitter, by timing a pure computation that takes as long as
-# the median latency of the preceding load
-spin()
-{
-	median=$(sed -n 's/.*"p50": *\([0-9]*\).*/\1/p' "$T/json" | head -n 1)
-	bench-spin "$median" "$SPIN_TIME" >"$T/json" || bail "bench-spin $median"
-	say "load spin-$1 0/0 1 $(cat "$T/json")"
-}
-
-# floor I COMMAND: run a command of the measuring module pbft_floor.ko in namespace I, and write its
-# result to $T/floor
-floor()
-{
-	ip netns exec "$NS$1" sh -c "echo '$2' >$FLOOR 2>/dev/null; cat $FLOOR" >"$T/floor"
-	case $(cat "$T/floor") in
-	[0-9]*) ;;
-	*) bail "$2: $(cat "$T/floor")" ;;
-	esac
-}
-
-# bounce SIZE HOPS: time a datagram of SIZE bytes that two kernel sockets pass back and forth
-bounce()
-{
-	floor 0 "bounce $(address 1) $NOREP_PORT $2 $1"
-	say "bounce $1 $(cat "$T/floor")"
-}
-
-mac()
-{
-	floor 0 "mac $MAC $1 $2"
-	say "mac $1 $(cat "$T/floor")"
-	say "usermac $1 $(bench-mac "$MAC" "$1" "$2")"
-}
-
-services()
-{
-	floor 0 "open $(address 0) $NOREP_PORT 0"
-	floor 1 "open $(address 1) $NOREP_PORT 0"
 }
 
 # ---- CPU profiles ------------------------------------------------------------------------
@@ -350,101 +235,6 @@ profile()
 	done
 }
 
-# ---- state transfer --------------------------------------------------------------------
-
-# Copy $1 bytes by TCP from namespace 0 to a file in namespace 3, and print the time in ms.
-plain_copy()
-{
-	head -c "$1" /dev/urandom >"$T/plain"
-	background copied ip netns exec "${NS}3" sh -c "nc -l -p 9998 >$T/arrived && sync"
-	copied=$PID
-	wait_until listens || bail "nc does not listen"
-	began=$(now)
-	# Use bash, because nc would exit when the other side's standard input ends.
-	in_ns 0 bash -c "cat $T/plain >/dev/tcp/$(address 3)/9998" || bail "the copy failed"
-	wait "$copied"
-	COPY_MS=$(($(now) - began))
-	cmp -s "$T/plain" "$T/arrived" || bail "the plain copy differs"
-}
-
-listens()
-{
-	in_ns 3 ss -ltn | grep -q ':9998 '
-}
-
-# Succeed if the database of replica 3 has reached batch $TARGET.
-caught_up()
-{
-	seq=$(pbftd --dump-head --db "$T/$NAME-db3" 2>/dev/null | sed -n 's/^seq //p')
-	[ "${seq:-0}" -ge "$TARGET" ]
-}
-
-# Read the events of replica 3, and write the time at which it has caught up to $T/synced. Polling
-# for that would use too much processor time.
-note_synced()
-{
-	while read -r event; do
-		case $event in
-		*synced*) [ -s "$T/synced" ] || now >"$T/synced" ;;
-		esac
-	done <"$T/events"
-}
-
-watch_transfers()
-{
-	mkfifo "$T/events"
-	background synced note_synced
-	background events ip netns exec "${NS}3" sh -c "exec pbftctl monitor >$T/events"
-}
-
-# Start replica 3 with an empty database, and time its state transfer.
-transfer_begins()
-{
-	end "$DAEMON3"
-	rm -rf "$T/$NAME-db3" "$T/synced"
-	TARGET=$(field 0 checkpoint)
-	store_daemon 3
-	DAEMON3=$PID
-	BEGAN=$(now)
-}
-
-# transfer_beside COMMAND...: start a state transfer to replica 3, repeat the command until the
-# transfer ends, and set TOOK to its duration in ms
-transfer_beside()
-{
-	transfer_begins
-	until [ -s "$T/synced" ]; do
-		[ $(($(now) - BEGAN)) -lt $((DEADLINE * 1000)) ] || bail "replica 3 does not catch up"
-		"$@"
-	done
-	caught_up || bail "replica 3 lacks the state that it has installed"
-	TOOK=$(($(cat "$T/synced") - BEGAN))
-}
-
-# Time a state transfer in an idle cluster and during a client's puts. As baselines, time a plain
-# TCP copy of the same size, and the client's puts without a transfer.
-transfer()
-{
-	transfer_beside sleep 1
-	alone=$TOOK
-	plain_copy "$STATE_BYTES"
-	load l0 put 1 quiet
-	load l0 put 1 quiet
-	transfer_beside load l0 put 1 busy
-	say "transfer $STATE_BYTES $alone $COPY_MS $TOOK"
-}
-
-fill()
-{
-	with_cluster l0 true
-	KINDS="k k k k"
-	value=$(head -c 4000 /dev/zero | tr '\0' x)
-	seq 1 "$STATE_RECORDS" | sed "s/.*/state-&	&$value/" >"$T/fill"
-	kv -t "$DEADLINE" load "$T/fill" || bail "the state could not be made"
-	STATE_BYTES=$(wc -c <"$T/fill")
-	rm "$T/fill"
-}
-
 # ---- the benchmarks that the command line can name --------------------------------------
 
 # rounds COUNT COMMAND...: run the command COUNT times, and print the number of each round first.
@@ -457,39 +247,6 @@ rounds()
 		round=$((round + 1))
 		say "round $round $count"
 		"$@"
-	done
-}
-
-# Measure what bounds the latency from below: a hop, a MAC, and an unreplicated service.
-floors()
-{
-	bounce 128 $HOPS
-	mac 128 $MACS
-	norep
-}
-
-# Measure one client's latency on kernel and userspace replicas.
-latency()
-{
-	load k0 0/0 1
-	load u0 0/0 1
-}
-
-# Measure the tail latency. spin shows how much of it is due to the machine's own jitter.
-tail_of_latency()
-{
-	for cluster in k0 u0; do
-		load $cluster 0/0 1
-		spin $cluster
-	done
-}
-
-throughput()
-{
-	for clients in $THROUGHPUT_CLIENTS; do
-		for app in ${THROUGHPUT_KINDS:-k0:0/0 u0:0/0} $APPLICATIONS; do
-			load "${app%%:*}" "${app#*:}" "$clients"
-		done
 	done
 }
 
@@ -513,9 +270,6 @@ store()
 		warm_for "${row%%:*}"
 		BENCH_TIME="-n ${row##*:} --warmup $WARMUP"
 		for name in $CLUSTERS; do
-			# The workload "first" reads each key once after it was written, so write
-			# the keys now.
-			[ "${row%%:*}" != first ] || load "$name" storing "${clients%:*}"
 			load "$name" "${row%%:*}" "${clients%:*}"
 		done
 	done
@@ -573,14 +327,7 @@ peers()
 	done
 }
 
-# Run two CPU-bound programs on the replicas' processor.
-compute()
-{
-	background compute $ON_REPLICAS sh -c 'while :; do :; done'
-	background compute $ON_REPLICAS sh -c 'while :; do :; done'
-}
-
-need pbftctl pbftd pbft-bench bench-norep bench-spin bench-mac
+need pbftctl pbftd pbft-bench
 need_module
 modprobe -a loop dm-delay || bail "no devices for journals"
 
@@ -609,35 +356,17 @@ while [ $n -lt $N ]; do
 	n=$((n + 1))
 done
 delay c
-case $plan in
-*floors*)
-	insmod /bench/pbft_floor.ko || bail "pbft_floor.ko cannot be loaded"
-	services
-	;;
-esac
 for name in $CLUSTERS; do
 	cluster "${name%%[0-9]*}" "${name#?}"
 	say "cluster $name after $(now) ms"
 done
 for part in $plan; do
 	case $part in
-	floors) rounds "$ROUNDS" floors ;;
-	latency) rounds "$ROUNDS" latency ;;
-	tail) rounds "$ROUNDS" tail_of_latency ;;
-	throughput) rounds "$ROUNDS" throughput ;;
 	filled) store_filled ;;
 	peers) start_etcd; rounds "$ROUNDS" peers ;;
-	busy) compute ;;
 	store) rounds "$ROUNDS" store ;;
-	flushes) flushes ;;
 	machines) . "$(dirname "$0")/machines.sh" ;;
 	profile) profile "$CLUSTERS" "$THROUGHPUT_CLIENTS" ;;
-	transfer)
-		eval "DAEMON3=\$DAEMON_OF_3"
-		watch_transfers
-		fill
-		rounds "$ROUNDS" transfer
-		;;
 	*) bail "no such part: $part" ;;
 	esac
 done

@@ -11,11 +11,9 @@ compiler than that of insn.txt instructions cannot be compared: that part is ski
 
   insn.py             the tests
   insn.py --update    write insn.txt; commit it with the change that needs it
-  insn.py --table     what an operation costs by replicas, clients and size, as JSON
 """
 import argparse
 import collections
-import json
 import os
 import re
 import subprocess
@@ -259,23 +257,11 @@ def tests():
     return tap.end()
 
 
-# ---- the table for make bench -------------------------------------------------------------
-
-def table():
-    counts, functions = measure(f"-n 4 -c 1 -q 0 -r 0 -o {max(250, 2 * WINDOW)} -l {WINDOW}")
-    return [{"n": 4, "instructions": round(total(functions)), **counts}]
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--update", action="store_true")
-    parser.add_argument("--table", metavar="FILE")
     args = parser.parse_args()
     try:
-        if args.table:
-            with open(args.table, "w", encoding="utf-8") as f:
-                json.dump(table(), f, indent=1)
-            return 0
         if args.update:
             write_figures({name: measure(a) for name, a in WORKLOADS.items()})
             return 0

@@ -28,10 +28,7 @@ class Joined(Servers):
         # The last port is for a fifth machine.
         *self.ports, port = free_ports(6, socket.SOCK_STREAM)
         self.endpoint = f"127.0.0.1:{port}"
-        # Releases before 0.3.0 have no setting Retain; their join passes --retain.
-        release = self.pbftctl("--version").split()[1].split(".")
-        self._retain = retain if (int(release[0]), int(release[1])) < (0, 3) else ""
-        init = [*init, f"--set=Retain={retain}"] if retain and not self._retain else init
+        init = [*init, f"--set=Retain={retain}"] if retain else init
         self.daemon: Callable[[int], Path] = lambda i: programs / "pbftd"
         self.options: Callable[[int], list[str]] = lambda i: []
         self.environment: Callable[[int], dict[str, str]] = lambda i: {}
@@ -68,8 +65,6 @@ class Joined(Servers):
 
     def start(self, i: int) -> None:
         words = self._commands[i]
-        if self._retain:
-            words[words.index("--retain") + 1] = self._retain
         self.spawn(f"log-{i}", *self.enter, self.daemon(i), *words, *self.options(i),
                    env={**os.environ, **self.environment(i)})
 

@@ -33,11 +33,11 @@ class Sample(NamedTuple):
 
 
 class Cluster(Replicas):
-    def __init__(self, stack: ExitStack, memory: Path, keys: int, state_format: int) -> None:
+    def __init__(self, stack: ExitStack, memory: Path, keys: int) -> None:
         super().__init__(stack, memory, ["Timeout=10s", "Heartbeat=600s"], REPLICAS)
         self.keys = keys
         cluster_id = self.conf.read_text().partition("Id = ")[2].split()[0]
-        run([BUILD / "bin/bench-fill", self.dir / "db-0", cluster_id, state_format, keys])
+        run([BUILD / "bin/bench-fill", self.dir / "db-0", cluster_id, keys])
         for i in range(1, REPLICAS):
             shutil.copytree(self.dir / "db-0", self.dir / f"db-{i}")
         self.start()
@@ -83,7 +83,6 @@ def report(samples: dict[int, list[Sample]]) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--keys", type=int, nargs="+", default=[1000, 10**6, 10**7], metavar="N")
-    parser.add_argument("--format", type=int, choices=(1, 2), default=2, help="the state format")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=4, help="of one round for one size")
     parser.add_argument("--memory", type=Path, default=MEMORY, metavar="DIR")
@@ -92,7 +91,7 @@ def main() -> None:
     if shutil.disk_usage(options.memory).free < needed:
         sys.exit(f"{options.memory} needs {needed >> 20} MiB of free space: see --keys, --memory")
     with ExitStack() as cleanup:
-        clusters = [Cluster(cleanup, options.memory, keys, options.format) for keys in options.keys]
+        clusters = [Cluster(cleanup, options.memory, keys) for keys in options.keys]
         for cluster in clusters:
             cluster.warm_up()
         rounds = [[cluster.measure(options.seconds) for cluster in clusters]

@@ -17,7 +17,7 @@ from benchlib import report, vm
 from local import BUILD, Failed
 
 CLIENT = 16     # the meter's number for the clients' machine
-INIT = "ReadOnly=yes StateFormat=2 BatchBytes=65536 InlineMax=16384"
+INIT = "ReadOnly=yes BatchBytes=65536 InlineMax=16384"
 KINDS = "kernel", "userspace"
 T = TypeVar("T")
 

@@ -4,7 +4,7 @@
 
 The baseline copies the snapshot file and computes its SHA-256. This script generates the snapshot
 as Documentation/internals/snapshot-format.rst specifies, and so also checks that page. The snapshot
-has state format 1, and is converted to format 2 by restoring and saving it.
+is one that an early release would have saved, so restoring it converts it.
 PBFT_BIN overrides the directory of the tools, build/bin.
 """
 import hashlib
@@ -85,19 +85,16 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as where:
         os.chdir(where)
         make("made", (megabytes << 20) // (size + 24), size)
-        for number, state_format in (1, 1), (2, 2), (3, 2):
+        for number in 1, 2:
             subprocess.run([pbftctl, "genconf", "--keys", f"keys{number}", "-o", f"conf{number}",
-                            "--set", f"StateFormat={state_format}", "--replica",
+                            "--replica",
                             ",".join(f"{i}=127.0.0.1:{7000 + i}" for i in range(4))], check=True)
         measure("copy", sys.executable, "-c", COPY)
-        measure("restore format 1", *restore, "made", "-c", "conf1")
-        measure("save format 1", *snapshot, "save", "./db", "saved1")
+        measure("restore and convert", *restore, "made", "-c", "conf1")
+        measure("save", *snapshot, "save", "./db", "saved")
+        measure("verify", *snapshot, "verify", "saved")
         shutil.rmtree("db")
-        measure("restore format 1 as 2", *restore, "made", "-c", "conf2")
-        measure("save format 2", *snapshot, "save", "./db", "saved2")
-        measure("verify format 2", *snapshot, "verify", "saved2")
-        shutil.rmtree("db")
-        measure("restore format 2", *restore, "saved2", "-c", "conf3")
+        measure("restore", *restore, "saved", "-c", "conf2")
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ from rounds import in_turns, row, table
 from sustained import etcdctl, on_etcd, on_replicas, puts, rates, transactions
 
 OUT = BUILD / "bench"
-RELEASE = os.environ.get("RELEASE", "0.2.0")
+RELEASE = os.environ.get("RELEASE", "previous")
 KEYS = int(os.environ.get("KEYS", "1000000"))
 DELETED = int(os.environ.get("DELETED", "200000"))
 # An idle replica takes a checkpoint about once a minute.
@@ -112,7 +112,7 @@ def processor() -> Iterator[str]:
 
 def kubernetes() -> Iterator[str]:
     name, load = "transactions of 4 KB a second, 64 clients", transactions(4096)
-    tree, release = versions(os.environ.get("RELEASE", "previous"))
+    tree, release = versions()
     yield f"## Kubernetes' writes on a disk\n\nOn {run([HERE / 'processors.sh']).strip()}.\n"
     yield from table("`pbft-etcd`", run([ETCD, "name"]).strip())
     ours = rates(on_replicas(OUT, load, tree))

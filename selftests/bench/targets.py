@@ -22,7 +22,7 @@ from rounds import ROUNDS, TIMES, in_turns, row, table
 from sustained import grpc, on_etcd, on_replicas, put_request, puts, rates
 
 OUT = BUILD / "bench"
-PLAIN = ["ReadOnly=yes", "StateFormat=2"]
+PLAIN = ["ReadOnly=yes"]
 SIZES = ["BatchBytes=65536", "InlineMax=16384", "CheckpointInterval=128"]
 INIT = [*PLAIN, *SIZES, "Encrypt=yes", "Mac=hmac(sha256)"]
 WAN_SECONDS = int(os.environ.get("WAN_SECONDS", "300"))

@@ -62,25 +62,6 @@ def ratio(above, below, digits=4):
     return figure([a / b for a, b in zip(above, below)], digits)
 
 
-def pooled(histograms):
-    """Several of pbft-bench's histograms as one, sorted."""
-    pool = {}
-    for histogram in histograms:
-        for upper, count in histogram:
-            pool[upper] = pool.get(upper, 0) + count
-    return sorted(pool.items())
-
-
-def histogram_quantile(histogram, q):
-    total = sum(count for _, count in histogram)
-    seen = 0
-    for upper, count in histogram:
-        seen += count
-        if seen >= q * total:
-            return upper
-    raise Failed("an empty histogram has no quantiles")
-
-
 # ---- what was measured -----------------------------------------------------------
 
 reuse = False       # report of what is there, measure what is not

@@ -2,8 +2,9 @@
 """The results for people: Markdown pages."""
 import os
 
-from .common import MAC, OUT, save
-from .tables import NOISY
+from .common import OUT, save
+
+NOISY = 0.15        # of the median
 
 
 def pm(f, unit=""):
@@ -31,10 +32,3 @@ def publish(name, results, lines):
     save(f"{name}.json", results)
     with open(os.path.join(OUT, f"{name}.md"), "w", encoding="utf-8") as f:
         f.write("\n".join(lines))
-
-
-def summary_page(r):
-    s = r["summary"]
-    return heading(f"The protocol without a store, with {MAC}", r) + table(
-        ["figure", "value", "spread"],
-        [[f"`{k}`", v, s[k + "_spread"]] for k, v in s.items() if k + "_spread" in s])

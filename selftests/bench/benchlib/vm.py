@@ -39,9 +39,7 @@ class Guest:
     """One run of guest.sh, and what it said."""
 
     def __init__(self, title, plan, n, settings, icount=False, smp=1, files=(), disk=False):
-        self.loads, self.transfers = [], []
-        self.numbers = collections.defaultdict(list)    # bounce, mac, flush: ns for one
-        self.n = n
+        self.loads = []
         settings = [f"{k}={v}" for k, v in {"N": n, "MAC": MAC, **settings}.items()]
         self.parse(remembered(f"VM: {title}",
                               lambda: self.boot(plan, settings, icount, smp, LIMIT, files, disk)),
@@ -49,12 +47,10 @@ class Guest:
 
     @staticmethod
     def boot(plan, settings, icount, smp, limit, files=(), disk=False):
-        args = [VM, "run", "--mem", "3072", "--smp", str(smp), "--timeout", str(limit),
-                "--file", "/bin/dd:/bench/dd"]      # that of busybox cannot flush each block
-        args += ["--file", f"{floor_module()}:/bench/pbft_floor.ko"] if "floors" in plan else []
+        args = [VM, "run", "--mem", "3072", "--smp", str(smp), "--timeout", str(limit)]
         if plan == "machines":
-            args += ["--file", floor_module().replace("pbft_floor", "pbft_meter") +
-                     ":/bench/pbft_meter.ko", "--file", "/usr/bin/chrt:/bench/chrt"]
+            args += ["--file", f"{meter_module()}:/bench/pbft_meter.ko",
+                     "--file", "/usr/bin/chrt:/bench/chrt"]
         args += ["--icount"] if icount else []
         args += [word for path in files for word in ("--file", f"{path}:{path}")]
         args += ["--disk", "4096" if disk else "0", "--"]
@@ -81,15 +77,10 @@ class Guest:
                 round_ = int(rest.split()[0])
             elif what == "load":
                 self.add_load(round_, rest, title)
-            elif what in ("bounce", "mac", "usermac", "flush", "slow-flush", "waits"):
-                _, ns, count = rest.split()
-                self.numbers[what].append((round_, int(ns) / int(count)))
             elif what == "peer":
                 name, workload, clients, *times = rest.split()      # of one second
                 self.loads.append(Load(round_, name, workload, int(clients),
                                        of_latencies(times, 1)))
-            elif what == "transfer" and round_ > 1:
-                self.transfers.append(tuple(map(int, rest.split())))
 
     def add_load(self, round_, rest, title):
         name, workload, clients, result = rest.split(" ", 3)
@@ -107,25 +98,16 @@ class Guest:
                 if (l.name, l.workload, l.clients) == (name, workload, clients)
                 and l.round >= first]
 
-    def p50(self, name, workload, clients=1):
-        return [r["latency_ns"]["p50"] for r in self.results(name, workload, clients)]
-
-    def throughput(self, name, workload, clients):
-        return [r["throughput"] for r in self.results(name, workload, clients)]
-
-    def number(self, what):
-        return [ns for round_, ns in self.numbers[what] if round_ > 1]
-
 
 def kernel_version():
     return subprocess.run([os.path.join(TOP, "scripts/vm/kernel-version")], check=True,
                           capture_output=True, text=True, timeout=60).stdout.strip()
 
 
-def floor_module():
-    path = os.path.join(B, "kmod", kernel_version(), "floor/pbft_floor.ko")
+def meter_module():
+    path = os.path.join(B, "kmod", kernel_version(), "floor/pbft_meter.ko")
     if not os.path.exists(path):
-        raise Failed("pbft_floor.ko is not built: make bench-module")
+        raise Failed("pbft_meter.ko is not built: make bench-module")
     return path
 
 
@@ -139,54 +121,12 @@ def accelerator():
     return "KVM" if known == "kvm" else f"emulation (TCG, {emulator()['VM_CPU']})"
 
 
-# ---- the runs -----------------------------------------------------------------------
-
-def icount():
-    return Guest("one client, time by instructions", "floors latency", 4, {
-        "CLUSTERS": "k0 u0", "ROUNDS": 2 if QUICK else 3, "HOPS": 2000, "MACS": 500,
-        "BENCH_TIME": f"-n {60 if QUICK else 100} --warmup 0.05",
-        "NOREP_TIME": "0.02 0.05"}, icount=True)
-
-
-def icount_throughput():
-    """With a network that takes as long as an operation's work, as real ones do: else
-    one CPU never has two requests at a time."""
-    return Guest("many clients, a network with delay, time by instructions", "throughput", 4, {
-        "CLUSTERS": "k0 u0 d0 l0", "APPLICATIONS": "d0:0/0 l0:0/0",
-        "ROUNDS": 2 if QUICK else 7,
-        "DELAY": "1ms", "THROUGHPUT_CLIENTS": "1 16" if QUICK else "1 16 64 256",
-        "BENCH_TIME": "--seconds 0.1 --warmup 0.05" if QUICK else
-                      "--seconds 0.2 --warmup 0.1"}, icount=True)
-
-
-def wall():
-    return Guest("one client, by the wall clock", "latency", 4, {
-        "CLUSTERS": "k0 u0", "ROUNDS": 3 if QUICK else 10,
-        "BENCH_TIME": "--seconds 0.8 --warmup 0.2"})
-
-
-def wall_tail():
-    """Enough operations for the slowest of a thousand, and computations as long."""
-    return Guest("the slowest operations, by the wall clock", "tail", 4, {
-        "CLUSTERS": "k0 u0", "ROUNDS": 2 if QUICK else 7, "SPIN_TIME": 1 if QUICK else 4,
-        "BENCH_TIME": f"--seconds {1 if QUICK else 6} --warmup 0.2"})
-
-
-def wall_throughput():
-    return Guest("many clients, two CPUs, by the wall clock", "throughput", 4, {
-        "CLUSTERS": "k0 u0 d0", "APPLICATIONS": "d0:0/0",
-        "ROUNDS": 2 if QUICK else 4,
-        "THROUGHPUT_CLIENTS": "1 16" if QUICK else "1 4 16 64 256",
-        "BENCH_TIME": "--seconds 1 --warmup 0.3", "PIN": 1}, smp=2)
-
-
 def profile(cluster, clients, delay, workload):
     """Shares of the instructions under load, by program and by function; text."""
     text = Guest.boot("profile", ["N=4", f"MAC={MAC}", f"CLUSTERS={cluster}",
                                   f"THROUGHPUT_CLIENTS={clients}", f"DELAY={delay}",
                                   f"PROFILED={workload}",
                                   "ENCRYPTED=" if "/" in workload else "ENCRYPTED=j0 w0",
-                                  "SET=" if "/" in workload else
-                                  "SET=ReadOnly=yes StateFormat=2"],
+                                  "SET=" if "/" in workload else "SET=ReadOnly=yes"],
                       True, 1, LIMIT, ["/usr/bin/perf"])
     return "\n".join(x for x in text.splitlines() if not x.startswith("BENCH "))
