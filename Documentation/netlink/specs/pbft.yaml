@@ -844,8 +844,7 @@ attribute-sets:
         name: cache
         type: u32
         doc: >-
-          Bytes of the cache of reads. It is left out by an instance without read-only, and
-          by the module of 0.1.0a, which refuses topics and changed.
+          Bytes of the cache of reads. It is left out by an instance without read-only.
       -
         name: topics
         type: binary
@@ -1566,8 +1565,7 @@ operations:
     -
       name: confirm
       doc: >-
-        The last batch, seq, which was tentative, has committed and is final. The module of 0.1.0
-        does not send this.
+        The last batch, seq, which was tentative, has committed and is final.
       attribute-set: main
       event:
         attributes: *seq

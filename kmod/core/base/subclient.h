@@ -33,9 +33,8 @@
 /* A HELLO with this seq ends its machine's lease instead of renewing it, and is not answered. */
 #define PBFT_HELLO_LAST		((u64)S64_MAX)
 /*
- * To detect replicas of older releases, which lack sub-client support, a client sends a HELLO with
- * this session number and a machine id. Current replicas ignore such a HELLO, so any replica that
- * answers it runs an older release.
+ * A client of release 0.5.0 may send a HELLO with this session number and a machine id. It gives up
+ * sharing its key if replicas answer, so they ignore such a HELLO.
  */
 #define PBFT_HELLO_PROBE	1
 
