@@ -24,12 +24,11 @@ groups:
         annotations:
           summary: No replica of {{ $labels.job }} can be scraped.
           reason: Either the cluster is down, or Prometheus is cut off from it.
-      # Release 0.4.0 and earlier ones lack pbft_ready.
       - alert: PbftNoFailureLeft
         expr: >
-          sum by (job) ((pbft_ready or pbft_voting) * pbft_weight)
-            - max by (job) ((pbft_ready or pbft_voting) * pbft_weight) < max by (job) (pbft_quorum)
-          and sum by (job) (pbft_ready or pbft_voting) < max by (job) (pbft_replicas)
+          sum by (job) (pbft_ready * pbft_weight)
+            - max by (job) (pbft_ready * pbft_weight) < max by (job) (pbft_quorum)
+          and sum by (job) (pbft_ready) < max by (job) (pbft_replicas)
         for: 5m
         labels: {severity: critical}
         annotations:

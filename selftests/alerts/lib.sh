@@ -111,7 +111,7 @@ END
 	prometheus --config.file prometheus.yml --storage.tsdb.path tsdb \
 		--web.listen-address "$prometheus" >log.prometheus 2>&1 &
 	pids="$pids $!"
-	within 120 holds 'sum(pbft_ready or pbft_voting) == 4 and on() min(up) == 1' ||
+	within 120 holds 'sum(pbft_ready) == 4 and on() min(up) == 1' ||
 		bail "Prometheus does not see the cluster: $(tail -n 1 log.prometheus)"
 }
 

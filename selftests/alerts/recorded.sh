@@ -35,7 +35,7 @@ END
 recorded_fires() { check "$1 fires if $3" expect "$1" "$2" 1; }
 stays_silent() { check "$1 is silent if $3" expect "$1" "$2" 0; }
 
-# voters REPLICAS QUORUM INSTANCE...: these replicas of weight 1 vote
+# voters REPLICAS QUORUM INSTANCE...: these replicas of weight 1 are ready
 voters()
 {
 	replicas=$1 quorum=$2
@@ -43,7 +43,7 @@ voters()
 	series pbft_replicas '' "${replicas}x40" "$@"
 	series pbft_quorum '' "${quorum}x40" "$@"
 	series pbft_weight '' 1x40 "$@"
-	series pbft_voting '' 1x40 "$@"
+	series pbft_ready '' 1x40 "$@"
 }
 
 tap_log=$dir/output
@@ -80,17 +80,16 @@ series pbft_heartbeat_seconds '' 300x20 0 1 2 3
 stays_silent PbftStandsStill 4m "Heartbeat is five minutes"
 
 voters 4 3 0 1 2 3
-series pbft_ready '' 1x40 0 1
-stays_silent PbftNoFailureLeft 9m "two replicas have an older release"
+stays_silent PbftNoFailureLeft 9m "all four replicas are ready"
 voters 4 3 0 1 2
-recorded_fires PbftNoFailureLeft 9m "only three replicas of an older release vote"
+recorded_fires PbftNoFailureLeft 9m "only three replicas are ready"
 voters 1 1 0
 stays_silent PbftNoFailureLeft 9m "the cluster has only one replica"
 voters 7 5 0 1 2 3 4 5
 stays_silent PbftNoFailureLeft 9m "six of seven replicas vote"
 voters 6 5 0 1 2 3
 series pbft_weight '' 2x40 4
-series pbft_voting '' 1x40 4
+series pbft_ready '' 1x40 4
 recorded_fires PbftNoFailureLeft 9m "the quorum needs a replica of weight 2"
 
 series pbft_new_views_total '' 0+1x10
