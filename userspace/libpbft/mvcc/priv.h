@@ -30,6 +30,7 @@ enum mvcc_mode {
 	MVCC_MODES,
 };
 
+#define MVCC_UNSPLIT_PAUSE	(10 * NSEC_PER_SEC)
 #define MVCC_POLLS	4	/* maximum number of long polls in flight */
 /* Large values are fetched in portions of about this size, where not all are needed at once. */
 #define MVCC_PORTION	(2u << 20)
@@ -64,6 +65,7 @@ struct pbft_mvcc {
 	u32 in_flight[MVCC_MODES];
 	/* Of the operations in flight; for MVCC_BULK, of the results that they expect. */
 	u32 bytes[MVCC_MODES];
+	u64 unsplit_until;	/* until then, pages are asked for without MVCC_SPLIT */
 	bool blocked;		/* @client cannot take another operation for now */
 	struct list_head tasks;
 	struct list_head dormant;	/* tasks that only need to be ended at the close */

@@ -218,7 +218,10 @@ static int send_page(struct mvcc_call *c, u32 flags, u32 limit, struct mvcc_rang
 
 static bool may_split(const struct mvcc_call *c, const struct mvcc_pages *p)
 {
-	return p->rq->end.len && !selects(p) && c->task.m->client->cluster->cfg.read_only;
+	const struct pbft_mvcc *m = c->task.m;
+
+	return p->rq->end.len && !selects(p) && m->client->cluster->cfg.read_only &&
+	       now_ns() >= m->unsplit_until;
 }
 
 static void request_page(struct mvcc_call *c)
@@ -364,6 +367,12 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	struct mvcc_call *c = to_call(t);
 	struct mvcc_ahead *a = &c->ahead;
 
+	/* The read had to be ordered, and the replicas do not split an ordered one. */
+	if (err == PBFT_MVCC_MALFORMED && arg) {
+		t->m->unsplit_until = now_ns() + MVCC_UNSPLIT_PAUSE;
+		request_page(c);
+		return;
+	}
 	if (err) {
 		fail(c, err);
 		return;
