@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * bench-fill DIRECTORY CLUSTER-ID FORMAT KEYS: create a database that has the keys of pbft-bench,
+ * bench-fill DIRECTORY CLUSTER-ID KEYS: create a database that has the keys of pbft-bench,
  * with values of 100 bytes. Any replica of a new cluster with that id can start from a copy of it.
  */
 #include <err.h>
@@ -41,12 +41,11 @@ int main(int argc, char **argv)
 	struct pbft_store_opts opts = { .epoch = 1, .self = PBFT_SELF_ANY };
 	char why[PBFT_ERR_MAX];
 
-	if (argc != 5)
-		errx(2, "usage: bench-fill DIRECTORY CLUSTER-ID FORMAT KEYS");
+	if (argc != 4)
+		errx(2, "usage: bench-fill DIRECTORY CLUSTER-ID KEYS");
 	opts.dir = argv[1];
 	opts.cluster = strtoull(argv[2], NULL, 0);
-	opts.summed = !strcmp(argv[3], "2");
-	keys = strtoul(argv[4], NULL, 10);
+	keys = strtoul(argv[3], NULL, 10);
 	if (pbft_store_open(&st, &opts, why, sizeof(why)))
 		errx(1, "%s", why);
 	for (u32 digit = 0; digit < min(keys, 10u); digit++)

@@ -108,8 +108,6 @@ static void agree_on_end(void)
 static void undo_lifted_role(void)
 {
 	start("roles");
-	if (pbft_store_enable_version(st, PBFT_CLUSTER_VERSION_MAX))
-		abort();
 	make_bootstrap(first_file(), 0xf);
 	batch(1, 100, false);
 	make_change(st->members.now, "allow r read a assign 101 r", "12");

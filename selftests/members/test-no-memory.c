@@ -50,7 +50,7 @@ static int execute(u32 client, struct pbft_members *after, u32 from, u32 to)
 	int rc;
 
 	pbft_members_free(after);
-	after->version = PBFT_SINCE_ROLES;
+	after->version = PBFT_CLUSTER_VERSION_MAX;
 	if (m.bytes && pbft_members_decode(after, m.bytes, m.len))
 		abort();
 	allocations = 0;

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tests what cluster version 5 adds to mvcc: large lists and watches, many leases and many watches take
- * few round trips. Each also works before that version. The mock answers all reads in flight at once.
+ * Tests that large lists and watches, many leases and many watches of mvcc take few round trips.
+ * The mock answers all reads in flight at once.
  */
 #include "../unit/tap.h"
 #include "direct.h"
 #include "libpbft/mvcc/priv.h"
-#include "store/format.h"
 
 #define OTHER		101
 #define ROUND_TRIP	100000		/* of the mock, in ns */
@@ -15,12 +14,6 @@
 static u8 bytes[PBFT_MVCC_VALUE_MAX + 10000];
 static u32 answered, failed;
 static u64 began;
-
-static void open_version(u32 version)
-{
-	direct_open(1ull << 32);
-	pbft_store_enable_version(direct.st, version);
-}
 
 static void begin_counting(void)
 {
@@ -109,26 +102,17 @@ static u32 list_in_pages(u32 keys, u32 size, u32 limit)
 
 static void test_lists(void)
 {
-	open_version(4);
+	direct_open(1ull << 32);
 	fill('k', 2000, 4096);
 	begin_counting();
-	ok(list_in_pages(2000, 4096, 0) && round_trips() > 130,
-	   "before cluster version 5, a list takes a round trip for each reply");
-	pbft_store_enable_version(direct.st, 5);
-	direct_run(11 * NSEC_PER_SEC);
-	begin_counting();
 	ok(list_in_pages(2000, 4096, 0) && round_trips() < 45 && direct.reads < 155,
-	   "after the upgrade, the same client reads the values in parallel");
+	   "a list reads the values in parallel");
 	begin_counting();
 	ok(!CALL(PBFT_MVCC_RANGE, ALL, .limit = 10) && has_keys(0, 4096) && direct.reads == 1,
 	   "a list that fits in one reply takes one read");
 	direct.order_reads = true;
 	ok(list_in_pages(2000, 4096, 700) == 3, "ordered reads give the same list");
 	direct.order_reads = false;
-	direct_lose_history();
-	pbft_store_enable_version(direct.st, 4);
-	fill('k', 3, 100000);
-	ok(list_in_pages(3, 100000, 0), "the client follows a restore to an earlier cluster version");
 	direct_close();
 }
 
@@ -139,7 +123,7 @@ static void test_sizes(void)
 	};
 	bool right = true;
 
-	open_version(5);
+	direct_open(1ull << 32);
 	for (u32 i = 0; i < ARRAY_SIZE(sizes); i++) {
 		const u32 keys = 2 + 300000 / sizes[i];
 
@@ -189,7 +173,7 @@ static void test_splits(void)
 	struct pbft_mvcc_response *split;
 	bool same = true;
 
-	open_version(5);
+	direct_open(1ull << 32);
 	fill('k', 30000, 100);
 	direct.client->bulk.bytes = 2 << 20;
 	begin_counting();
@@ -228,7 +212,7 @@ static void test_large_writes(void)
 {
 	struct pbft_cluster as_by_init;
 
-	open_version(5);
+	direct_open(1ull << 32);
 	as_by_init = *direct.client->cluster;
 	as_by_init.cfg.inline_max = 16384;
 	direct.client->cluster = &as_by_init;
@@ -242,7 +226,7 @@ static void test_large_writes(void)
 
 static void test_counts(void)
 {
-	open_version(5);
+	direct_open(1ull << 32);
 	fill('k', 40000, 1);
 	begin_counting();
 	ok(list_in_pages(40000, 1, 500) == 80 && direct.reads < 90,
@@ -255,14 +239,14 @@ static void test_counts(void)
 	direct_close();
 }
 
-static void test_short_pages(u32 version, u32 keys, u32 size)
+static void test_short_pages(u32 keys, u32 size)
 {
-	open_version(version);
+	direct_open(1ull << 32);
 	fill('k', keys, size);
 	pbft_mvcc_set_memory_limit(direct.m, 4 << 20);
 	ok(CALL(PBFT_MVCC_RANGE, ALL) == -EFBIG && list_in_pages(keys, size, 1000000) > 1,
-	   "version %u, values of %u bytes: only a range without a limit fails for the memory limit",
-	   version, size);
+	   "values of %u bytes: only a range without a limit fails for the memory limit",
+	   size);
 	ok(!CALL(PBFT_MVCC_RANGE, ALL, .limit = keys / 8) && direct_response->n_kvs == keys / 8,
 	   "a page that fits is not shortened");
 	direct_close();
@@ -275,7 +259,7 @@ static void test_short_pages_of_mixed_sizes(u32 small)
 	u32 listed = 0, pages = 0;
 	char last[64];
 
-	open_version(4);
+	direct_open(1ull << 32);
 	fill('k', small, 4000);
 	fill('l', 12, 250000);
 	pbft_mvcc_set_memory_limit(direct.m, 8 << 20);
@@ -313,15 +297,8 @@ static void test_leases(void)
 	static const u8 half_valid[] = {
 		MVCC_MAGIC, MVCC_OP_MANY, 17, 0, 0, 0, PBFT_MVCC_GRANT, 7, [23] = 1, 0, 0, 0, MVCC_OP_MANY,
 	};
-	static const u8 grant[23] = { MVCC_MAGIC, MVCC_OP_MANY, 17, 0, 0, 0, PBFT_MVCC_GRANT, 7 };
 
-	open_version(4);
-	ok(direct_execute(OTHER, grant, sizeof(grant)).p[1] == PBFT_MVCC_MALFORMED &&
-	   for_leases(PBFT_MVCC_GRANT, 300) && !failed && direct_records(MVCC_LEASE) == 300,
-	   "before cluster version 5, leases are granted one by one, and each once");
-	direct_close();
-
-	open_version(5);
+	direct_open(1ull << 32);
 	ok(direct_execute(OTHER, half_valid, sizeof(half_valid)).p[1] == PBFT_MVCC_MALFORMED &&
 	   !direct_records(MVCC_LEASE), "no part of a malformed operation executes");
 	ok(for_leases(PBFT_MVCC_GRANT, 3000) <= 3 && !failed, "3000 grants take three round trips");
@@ -356,7 +333,7 @@ static void test_lagging_watch(void)
 	struct direct_watch w;
 	char keys[10][8];
 
-	open_version(5);
+	direct_open(1ull << 32);
 	direct.client->bulk.bytes = 2 << 20;
 	for (u32 i = 0; i < ARRAY_SIZE(puts); i++)
 		puts[i] = (struct pbft_mvcc_request){
@@ -377,13 +354,13 @@ static void test_lagging_watch(void)
 }
 
 /* Each of the watches has missed @missed events, the last of them after 20,000 of other keys. */
-static void test_resumed_watches(u32 version, u32 missed, u32 most_reads)
+static void test_resumed_watches(u32 missed, u32 most_reads)
 {
 	static struct direct_watch w[300];
 	size_t events = 0;
 	s64 start;
 
-	open_version(version);
+	direct_open(1ull << 32);
 	fill('k', ARRAY_SIZE(w), 1);
 	start = direct_revision() + 1;
 	if (missed > 1)
@@ -398,7 +375,7 @@ static void test_resumed_watches(u32 version, u32 missed, u32 most_reads)
 	for (u32 i = 0; i < ARRAY_SIZE(w); i++)
 		events += w[i].events == missed && !w[i].err && pbft_mvcc_watch_revision(w[i].w) > 20000;
 	ok(events == ARRAY_SIZE(w) && direct.reads <= most_reads,
-	   "version %u: 300 watches that have missed %u events resume with %llu reads", version, missed,
+	   "300 watches that have missed %u events resume with %llu reads", missed,
 	   (unsigned long long)direct.reads);
 	for (u32 i = 0; i < ARRAY_SIZE(w); i++)
 		pbft_mvcc_watch_close(w[i].w);
@@ -412,7 +389,7 @@ static void test_quiet_watches(void)
 	s64 start[ARRAY_SIZE(w)], last;
 	bool right = true;
 
-	open_version(5);
+	direct_open(1ull << 32);
 	for (u32 i = 0; i < ARRAY_SIZE(w); i++) {
 		start[i] = direct_revision() + 1;
 		fill('k', 100, 500);
@@ -440,7 +417,7 @@ static void test_no_skipping(void)
 	struct direct_watch w;
 	s64 start;
 
-	open_version(5);
+	direct_open(1ull << 32);
 	fill('k', 18000, 1);
 	start = direct_revision() + 1;
 	PUT("k00999", "changed");
@@ -469,15 +446,14 @@ int main(void)
 	test_splits();
 	test_large_writes();
 	test_counts();
-	test_short_pages(5, 60, 100000);
-	test_short_pages(5, 40000, 1);
-	test_short_pages(4, 1200, 4096);
+	test_short_pages(60, 100000);
+	test_short_pages(40000, 1);
+	test_short_pages(1200, 4096);
 	test_short_pages_of_mixed_sizes(1600);
 	test_leases();
 	test_lagging_watch();
-	test_resumed_watches(5, 1, 16);
-	test_resumed_watches(5, 2, 20);
-	test_resumed_watches(4, 2, 400);
+	test_resumed_watches(1, 16);
+	test_resumed_watches(2, 20);
 	test_quiet_watches();
 	test_no_skipping();
 	return done_testing();

@@ -269,17 +269,14 @@ int main(void)
 	srandom(random_state);
 	direct_open(LIMIT);
 	PUT("first", "1");
-	pbft_store_enable_version(direct.st, PBFT_CLUSTER_VERSION_MAX);
 	test_purge();
 	test_service(direct.st, mvcc_step);
 	direct_close();
 
 	test_redis_open("healthy-redis");
-	pbft_store_enable_version(test_db, random_below(2) * PBFT_CLUSTER_VERSION_MAX);
 	test_service(test_db, redis_step);
 	pbft_store_close(test_db);
 
-	test_summed = random_below(2);
 	test_service(test_store("healthy-kv", 0), kv_step);
 	pbft_store_close(healthy);
 	return done_testing();

@@ -232,7 +232,6 @@ static void fill(u32 world)
 	direct_open(1u << 30);
 	direct.ticking = false;
 	test_set_rules(direct.st, RULES);
-	pbft_store_enable_version(direct.st, PBFT_CLUSTER_VERSION_MAX);
 	CALL(PBFT_MVCC_GRANT, .lease = 1, .ttl = 1000 + world);
 	direct_execute(APP, (u8[18]) { MVCC_MAGIC, PBFT_MVCC_GRANT, 2 }, 18);
 	memcpy(&digest, direct_execute(APP, (u8[10]) { MVCC_MAGIC, PBFT_MVCC_STATUS }, 10).p + 35, 8);

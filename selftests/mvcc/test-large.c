@@ -12,12 +12,6 @@
 
 static u8 bytes[PBFT_MVCC_VALUE_MAX];
 
-static void open_version_3(void)
-{
-	direct_open(1ull << 32);
-	pbft_store_enable_version(direct.st, 3);
-}
-
 /* Put @count keys of @len bytes, which begin with @letter and a number. */
 static void fill(char letter, u32 count, u32 len, s64 lease)
 {
@@ -76,14 +70,7 @@ static void long_keys(void)
 
 	direct_open(1ull << 32);
 	direct_watch(&w, LONG(600), TEXT(""), 0);
-	ok(CALL(PBFT_MVCC_PUT, .key = LONG(600)) == PBFT_MVCC_LONG_KEY && !PUT("z", "") &&
-	   !CALL(PBFT_MVCC_RANGE, .key = LONG(600), .end = TEXT("zz")) && direct_response->count == 1,
-	   "before cluster version 3 a long key is refused, but a long bound works");
-	ok(strstr(pbft_mvcc_explain(direct.m, CALL(PBFT_MVCC_PUT, .key = LONG(600))), "500 bytes"),
-	   "the message has that cluster's limit");
-	pbft_store_enable_version(direct.st, 3);
-	ok(!strstr(pbft_mvcc_explain(direct.m, CALL(PBFT_MVCC_PUT, .key = LONG(5000))), "500"),
-	   "and only the present limit afterwards");
+	PUT("z", "");
 	ok(!raw_delete(LONG(501), TEXT("")), "a truncated key is accepted while no long key is like it");
 	ok(!CALL(PBFT_MVCC_PUT, .key = longest, .value = LONG(sizeof(bytes))) &&
 	   !CALL(PBFT_MVCC_RANGE, .key = longest) &&
@@ -96,7 +83,7 @@ static void long_keys(void)
 	direct_run(NSEC_PER_SEC / 10);
 	CALL(PBFT_MVCC_PUT, .key = LONG(600));
 	direct_run(NSEC_PER_SEC / 10);
-	ok(w.events == 1 && !w.err, "a watch from before the switch is woken, and gets only its key");
+	ok(w.events == 1 && !w.err, "a watch of a long key is woken, and gets only its key");
 	ok(raw_delete(LONG(501), TEXT("")) == PBFT_MVCC_LONG_KEY &&
 	   raw_delete(TEXT("a"), LONG(501)) == PBFT_MVCC_LONG_KEY && count_at("a", "z", 0) == 3,
 	   "a released client's truncated bounds delete no other keys");
@@ -158,7 +145,7 @@ static void large_ranges(void)
 	s64 before;
 	u64 reads;
 
-	open_version_3();
+	direct_open(1ull << 32);
 	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
 	for (char letter = 'a'; letter <= 'c'; letter++)
 		fill(letter, MANY, 7, 0);
@@ -214,7 +201,7 @@ static void large_ranges(void)
 
 static void writes_while_counting(void)
 {
-	open_version_3();
+	direct_open(1ull << 32);
 	fill('a', 2 * MANY, 7, 0);
 	direct.ticking = false;
 	direct.largest_batch = 0;
@@ -247,7 +234,7 @@ static void deletions_while_counting(void)
 		{ PBFT_MVCC_DELETE, .key = TEXT("a"), .end = LONG(PBFT_MVCC_LONG_KEY_MAX) },
 	};
 
-	open_version_3();
+	direct_open(1ull << 32);
 	fill('a', 16000, 7, 0);
 	fill('b', 2000, 7, 0);
 	fill('x', 1, 7, 0);
@@ -264,7 +251,7 @@ static void large_leases(void)
 	struct direct_watch w;
 	s64 before;
 
-	open_version_3();
+	direct_open(1ull << 32);
 	direct.ticking = false;
 	for (s64 id = 1; id <= 3; id++) {
 		CALL(PBFT_MVCC_GRANT, .lease = id, .ttl = 2);
@@ -292,12 +279,11 @@ static void large_leases(void)
 	direct_close();
 }
 
-/* ---- from cluster version 4 on, nobody waits ------------------------------------------------- */
+/* ---- nobody waits ------------------------------------------------------------------------- */
 
-static void open_version_4(void)
+static void open_without_ticks(void)
 {
 	direct_open(1ull << 32);
-	pbft_store_enable_version(direct.st, 4);
 	direct.ticking = false;
 }
 
@@ -311,7 +297,7 @@ static void nobody_waits(void)
 	struct direct_watch all, one, other, late;
 	s64 before;
 
-	open_version_4();
+	open_without_ticks();
 	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
 	fill('a', MANY, 7, 7);
 	fill('b', MANY, 7, 0);
@@ -357,7 +343,7 @@ static void two_unwatched_deletions(void)
 	bool complete = true;
 	s64 before;
 
-	open_version_4();
+	open_without_ticks();
 	fill('m', MANY, 7, 0);
 	fill('p', MANY, 7, 0);
 	before = direct_revision();
@@ -394,7 +380,7 @@ static void unwatched_deletion(void)
 	s64 before;
 	u64 reads;
 
-	open_version_4();
+	open_without_ticks();
 	fill('m', MANY, 7, 0);
 	before = direct_revision();
 	direct_watch(&low, TEXT("a"), TEXT(""), 0);
@@ -431,7 +417,6 @@ static void unwatched_deletion(void)
 	pbft_mvcc_watch_close(inside.w);
 
 	test_set_rules(direct.st, "allow r read m001\nallow r read m016\nassign 100 r\n");
-	pbft_store_enable_version(direct.st, 4);
 	direct_execute(RAW, "", 1);
 	open_paused(&low, "m001999", before + 1);
 	direct_watch(&high, TEXT("m016"), TEXT("m017"), before + 1);
@@ -447,7 +432,7 @@ static void long_lease(void)
 	enum { KEYS = 1500 };
 	struct direct_watch w;
 
-	open_version_4();
+	open_without_ticks();
 	CALL(PBFT_MVCC_GRANT, .lease = 1, .ttl = 1000);
 	fill('a', KEYS, PBFT_MVCC_LONG_KEY_MAX, 1);
 	direct_watch(&w, TEXT("a"), TEXT("b"), 0);
@@ -460,14 +445,15 @@ static void long_lease(void)
 
 static void switch_while_counting(void)
 {
-	open_version_3();
+	direct_open(1ull << 32);
+	pbft_store_enable_version(direct.st, 3);
 	direct.ticking = false;
 	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
 	fill('a', MANY, 7, 7);
 	raw_delete(TEXT("a"), TEXT("b"));
 	raw_delete(TEXT("a"), TEXT("b"));
 	CALL(PBFT_MVCC_REVOKE, .lease = 7);
-	pbft_store_enable_version(direct.st, 4);
+	pbft_store_enable_version(direct.st, PBFT_CLUSTER_VERSION_MAX);
 	ok(!CALL(PBFT_MVCC_DELETE, RANGE("a", "b")) && !direct_response->count,
 	   "a count from before version 4 is not trusted");
 	direct_close();
@@ -478,7 +464,7 @@ static void restored_revisions(void)
 	s64 revision[2];
 
 	for (u32 i = 0; i < 2; i++) {
-		open_version_3();
+		direct_open(1ull << 32);
 		direct.agreed = (2713910400 + i) * NSEC_PER_SEC;	/* the start of 2056 */
 		direct_restore();
 		PUT("a", "");

@@ -90,14 +90,13 @@ static void advance_clock(u64 to)
  * deadlines are 2 ms apart, and one more lease is due @after ms after the first crowd. Return the
  * number of ticks that it takes to revoke that lease, or U32_MAX if the wrong leases end.
  */
-static u32 ticks_in_a_crowd(u32 version, u32 after)
+static u32 ticks_in_a_crowd(u32 after)
 {
 	u32 ticks = 0;
 	s64 id = 1;
 
 	direct_open(1u << 30);
 	direct.ticking = false;
-	pbft_store_enable_version(direct.st, version);
 	for (u32 clock = 1; clock <= 16; clock++) {
 		advance_clock(clock);
 		for (u32 i = 0; clock % 2 && i < 2500; i++) {
@@ -126,11 +125,9 @@ static u32 ticks_in_a_crowd(u32 version, u32 after)
 
 static void crowds(void)
 {
-	ok(ticks_in_a_crowd(3, 15) == 1, "a lease that is due after a crowd expires at once");
-	ok(ticks_in_a_crowd(3, 5) == 1, "so does one between two crowds");
-	ok(ticks_in_a_crowd(3, 6) == 1, "so does the newest one of a crowd");
-	ok(ticks_in_a_crowd(0, 5) == 3 * 2500 / 512 + 1,
-	   "before cluster version 3, leases expire strictly in the order of their deadlines");
+	ok(ticks_in_a_crowd(15) == 1, "a lease that is due after a crowd expires at once");
+	ok(ticks_in_a_crowd(5) == 1, "so does one between two crowds");
+	ok(ticks_in_a_crowd(6) == 1, "so does the newest one of a crowd");
 }
 
 static void byzantine_voters(void)
@@ -254,7 +251,6 @@ static void never_early(void)
 static void open_with_long_lease(void)
 {
 	direct_open(1u << 30);
-	pbft_store_enable_version(direct.st, 4);
 	CALL(PBFT_MVCC_GRANT, .lease = 9, .ttl = 3600);
 }
 

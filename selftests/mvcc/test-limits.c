@@ -119,20 +119,13 @@ static void long_lists(void)
 	const struct pbft_mvcc_request put = { PBFT_MVCC_PUT, .value = { bytes, 500 } };
 	static struct pbft_mvcc_request gets[PBFT_MVCC_LONG_LIST_MAX];
 	struct pbft_mvcc_request halves[2];
-	int others = 0;
 
 	for (u32 i = 0; i < ARRAY_SIZE(gets); i++)
 		gets[i] = (struct pbft_mvcc_request){ PBFT_MVCC_RANGE, .key = TEXT("a") };
 	halves[0] = (struct pbft_mvcc_request){ PBFT_MVCC_TXN, .success = gets, .n_success = 511 };
 	halves[1] = halves[0];
 	direct_open(1u << 30);
-	direct.order_reads = true;
-	pbft_mvcc_submit(direct.m, gets, 0, count_done, &others);
-	ok(CALL(PBFT_MVCC_TXN, .success = gets, .n_success = 129) == PBFT_MVCC_TOO_MANY_OPS && others == 1,
-	   "a long list is refused before cluster version 4, but not the request beside it");
-	direct.order_reads = false;
-	pbft_store_enable_version(direct.st, 4);
-	ok(!long_txn(put, 1024) && direct_response->revision == 2, "afterwards 1024 puts take one revision");
+	ok(!long_txn(put, 1024) && direct_response->revision == 2, "1024 puts take one revision");
 	ok(!long_txn(gets[0], 1024) && all_have_value(500), "1024 ranges return their values");
 	ok(!long_txn((struct pbft_mvcc_request){ PBFT_MVCC_DELETE, .flags = PBFT_MVCC_PREV_KV }, 1024) &&
 	   all_have_value(500), "and 1024 deletions the previous ones");

@@ -389,14 +389,12 @@ static void check_purged(void)
 	ok(!pbft_store_verify(direct.st), "the database verifies after the compaction");
 }
 
-enum { ORDER_READS = 1, VERSION_3 = 2, LONG_KEYS = 4, DEFER = 8, VERSION_4 = 16, VERSION_5 = 32 };
+enum { ORDER_READS = 1, LONG_KEYS = 2, DEFER = 4 };
 
 static void run(const char *name, u32 how, u32 steps)
 {
 	direct_open(1ull << 32);
 	direct.order_reads = how & ORDER_READS;
-	if (how & VERSION_3)
-		pbft_store_enable_version(direct.st, 3);
 	deferring = how & DEFER;
 	keeps_key_order = !(how & (LONG_KEYS | DEFER));
 	model_init(&model, how & LONG_KEYS);
@@ -404,10 +402,6 @@ static void run(const char *name, u32 how, u32 steps)
 	for (u32 i = 0; i < WATCHES; i++)
 		change_watch(&watchers[i]);
 	for (u32 i = 0; i < steps && !model.wrong; i++) {
-		if (how & VERSION_4 && i == (how & VERSION_3 ? steps / 3 : 0))
-			pbft_store_enable_version(direct.st, 4);
-		if (how & VERSION_5 && i == (how & VERSION_3 ? steps / 2 : 0))
-			pbft_store_enable_version(direct.st, 5);
 		run_group();
 		steps_deferred += deferring && direct_records(MVCC_DELETION);
 		steps_queued += deferring && direct_records(MVCC_DELETION) > 1;
@@ -434,15 +428,11 @@ int main(void)
 		bytes[i] = random_below(256);
 	run("reads are not ordered", 0, steps);
 	run("reads are ordered", ORDER_READS, steps / 3);
-	run("cluster version 3, then 4", VERSION_3 | VERSION_4, steps / 3);
-	run("cluster version 5", VERSION_5, steps / 2);
-	run("cluster version 5, and reads are ordered", VERSION_5 | ORDER_READS, steps / 4);
-	run("long keys", VERSION_4 | LONG_KEYS, steps / 2);
-	run("large deletions", VERSION_3 | VERSION_4 | VERSION_5 | DEFER, steps);
-	run("large deletions of long keys", VERSION_3 | VERSION_4 | VERSION_5 | DEFER | LONG_KEYS,
-	    steps / 2);
+	run("long keys", LONG_KEYS, steps / 2);
+	run("large deletions", DEFER, steps);
+	run("large deletions of long keys", DEFER | LONG_KEYS, steps / 2);
 	for (u32 i = 0; i < 20 && !steps_queued; i++)
-		run("large deletions until two overlap", VERSION_3 | VERSION_4 | DEFER, steps);
+		run("large deletions until two overlap", DEFER, steps);
 	ok(steps_queued, "%u steps ran during a large deletion, %u of them during several",
 	   steps_deferred, steps_queued);
 	diag("%llu watches were ended by compaction", (unsigned long long)watches_compacted);

@@ -54,7 +54,6 @@ static void costs(void)
 	s64 head;
 
 	direct_open(1u << 30);
-	pbft_store_enable_version(direct.st, PBFT_CLUSTER_VERSION_MAX);
 	watch(&w, "quiet", "", 0);
 	direct_run(10 * SEC);
 	ok(!direct.ordered && direct.reads <= 22, "an idle watch polls twice a second, outside the log");
@@ -346,17 +345,16 @@ static void restore(void)
 	direct_close();
 }
 
-static void restore_at_version_4(void)
+static void read_after_restore(void)
 {
 	s64 saved, first;
 
 	direct_open(1u << 30);
-	pbft_store_enable_version(direct.st, 4);
 	saved = put_many("a", 5);
 	direct_restore();
 	first = GET("a") ? 0 : direct_response->revision;
 	ok(first > saved + U32_MAX && direct_response->kvs->mod_revision == saved,
-	   "from cluster version 4 on, even the first read after a restore has a new revision");
+	   "even the first read after a restore has a new revision");
 	ok(direct_revision() == first && put_many("a", 1) == first + 1, "the revision jumps only once");
 	direct_close();
 }
@@ -366,7 +364,6 @@ static void write_history(u32 idle, const char *value, u32 count)
 {
 	u8 op[64];
 
-	pbft_store_enable_version(direct.st, 4);
 	while (idle--)
 		direct_execute(101, "", 0);
 	while (count--)
@@ -439,7 +436,7 @@ int main(void)
 	compaction();
 	future_start();
 	restore();
-	restore_at_version_4();
+	read_after_restore();
 	first_event();
 	other_history();
 	return done_testing();

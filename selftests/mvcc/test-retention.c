@@ -60,15 +60,13 @@ static void restart(u64 seconds)
 }
 
 /* The first @count voters keep an hour, and the others everything. */
-static void begin(u64 limit, u32 version, u32 count)
+static void begin(u64 limit, u32 count)
 {
 	const struct pbft_voter_op size = { .magic = PBFT_LIMIT_MAGIC, .value = cpu_to_le64(limit) };
 	static u32 dirs;
 
 	direct_open(limit);
 	PUT("first", "1");
-	if (version)
-		pbft_store_enable_version(direct.st, version);
 	for (u32 id = 0; id < VOTERS; id++) {
 		snprintf(voters[id].dir, sizeof(voters[id].dir), "%s%u", test_path("voter"), dirs++);
 		direct_execute(pbft_limit_id(1, id), &size, sizeof(size));
@@ -141,7 +139,7 @@ static void keeps_an_hour(void)
 {
 	u64 least = U64_MAX, most = 0, seq;
 
-	begin(64 << 20, 3, 3);
+	begin(64 << 20, 3);
 	write_for(HOUR - 2);
 	ok(!votes, "nobody votes in the first hour");
 	for (u32 i = 0; i < HOUR / 2; i++) {
@@ -164,7 +162,7 @@ static void keeps_an_hour(void)
 
 static void too_few(void)
 {
-	begin(64 << 20, 3, 1);
+	begin(64 << 20, 1);
 	idle(2 * HOUR);
 	ok(history().oldest == 1, "one daemon with --retain discards nothing");
 	ok(votes == 1, "it does not repeat its vote");
@@ -177,19 +175,11 @@ static void too_few(void)
 	vote(1, 2);
 	ok(history().oldest == 1, "a vote of an earlier epoch does not count");
 	end();
-
-	begin(64 << 20, 0, VOTERS);
-	idle(2 * HOUR);
-	ok(!votes, "no daemon votes before cluster version 3");
-	vote(0, 2);
-	vote(1, 2);
-	ok(history().oldest == 1 && !direct_records(MVCC_RETENTION), "nor is a vote counted");
-	end();
 }
 
 static void wrong_votes(void)
 {
-	begin(64 << 20, 3, 0);
+	begin(64 << 20, 0);
 	vote(0, 10);
 	vote(1, U64_MAX);
 	write_for(20);
@@ -220,7 +210,7 @@ static void damage_files(void)
 
 static void restarts(void)
 {
-	begin(64 << 20, 3, VOTERS);
+	begin(64 << 20, VOTERS);
 	for (u32 i = 0; i < 7; i++) {
 		write_for(500);
 		fake_now += 24ull * HOUR * NSEC_PER_SEC;
@@ -248,7 +238,6 @@ static void restarts(void)
 	direct_close();
 	direct_open(64 << 20);
 	PUT("first", "1");
-	pbft_store_enable_version(direct.st, 3);
 	direct.st->opts.cluster++;
 	restart(HOUR);
 	idle(60);
@@ -266,7 +255,7 @@ static void frees_itself(u64 limit, u32 size, bool refusal_seen)
 {
 	int err;
 
-	begin(limit, 3, VOTERS);
+	begin(limit, VOTERS);
 	while (direct.st->used + size < limit && !put_large(20000))
 		;
 	err = put_large(size);
@@ -318,7 +307,7 @@ static void emptied_at_once(u64 limit, u32 size)
 	u32 keys;
 	u64 seq;
 
-	begin(limit, 3, VOTERS);
+	begin(limit, VOTERS);
 	keys = 1 + fill_with_keys(size);	/* begin() has put one */
 	idle(100);
 	seq = direct.st->head.seq - heartbeats;
@@ -342,7 +331,7 @@ static void emptied_after_a_put(void)
 		{ PBFT_MVCC_DELETE, .key = TEXT("0"), .end = TEXT("a") },
 	};
 
-	begin(1 << 20, 3, VOTERS);
+	begin(1 << 20, VOTERS);
 	fill_with_keys(20000);
 	CALL(PBFT_MVCC_TXN, .success = both, .n_success = 2);
 	idle(100);
@@ -355,7 +344,7 @@ static void emptied_by_two_leases(void)
 	u32 keys = 0;
 	char key[16];
 
-	begin(20 << 20, 4, VOTERS);
+	begin(20 << 20, VOTERS);
 	for (s64 lease = 1; lease <= 2; lease++)
 		CALL(PBFT_MVCC_GRANT, .lease = lease, .ttl = HOUR);
 	do

@@ -4,12 +4,6 @@
 #include "direct.h"
 #include "store/format.h"
 
-static void open_version(u32 version)
-{
-	direct_open(1ull << 32);
-	pbft_store_enable_version(direct.st, version);
-}
-
 /* Return how many pages of keys change through 640 puts of one key. */
 static u32 pages_changed(void)
 {
@@ -30,9 +24,10 @@ static void pages(void)
 	const u8 event[14] = { 'E', [7] = 1, [12] = 128, PBFT_EVENT_MARK };
 	const enum pbft_paging other = pbft_paging_of("kv");
 
-	open_version(3);
+	direct_open(1ull << 32);
+	pbft_store_enable_version(direct.st, 3);
 	ok(pages_changed() > 400, "before cluster version 4, events are spread over the pages");
-	pbft_store_enable_version(direct.st, 4);
+	pbft_store_enable_version(direct.st, PBFT_CLUSTER_VERSION_MAX);
 	ok(pages_changed() <= 12 && !pbft_store_verify(direct.st),
 	   "from then on, 64 consecutive events share a page");
 	ok(!GET("key", .revision = 100) && direct_response->kvs->version == 99 &&
@@ -60,7 +55,7 @@ static void lookups(void)
 {
 	struct pbft_op_savepoint start;
 
-	open_version(4);
+	direct_open(1ull << 32);
 	PUT("a", "");
 	pbft_store_commit(direct.st);
 	PUT("b", "");
@@ -90,12 +85,12 @@ static void write_rounds(u32 rounds, u32 keys, u32 size)
 }
 
 /* Does the history grow through such writes, while there is enough to purge and nobody ticks? */
-static bool outruns_purging(u32 version, u32 keys, u32 size)
+static bool outruns_purging(u32 keys, u32 size)
 {
 	struct mvcc m;
 	u32 events;
 
-	open_version(version);
+	direct_open(1ull << 32);
 	direct.ticking = false;
 	write_rounds(48, keys, size);
 	CALL(PBFT_MVCC_COMPACT, .revision = direct_revision());
@@ -110,10 +105,8 @@ static bool outruns_purging(u32 version, u32 keys, u32 size)
 
 static void purging(void)
 {
-	ok(outruns_purging(3, 128, 10) && !outruns_purging(4, 128, 10),
-	   "from cluster version 4 on, purging keeps up with large transactions");
-	ok(outruns_purging(3, 1, 1 << 19) && !outruns_purging(4, 1, 1 << 19),
-	   "it keeps up with large values too");
+	ok(!outruns_purging(128, 10), "purging keeps up with large transactions");
+	ok(!outruns_purging(1, 1 << 19), "it keeps up with large values too");
 }
 
 int main(void)

@@ -20,7 +20,6 @@ void test_redis_open(const char *name)
 	struct pbft_store_opts opts = {
 		.dir = test_path(name), .cluster = TEST_CLUSTER, .epoch = 1,
 		.service = &pbft_service_redis, .map_size = 1u << 26, .voters = &voters,
-		.summed = test_summed,
 	};
 	char err[PBFT_ERR_MAX] = "";
 

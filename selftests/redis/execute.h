@@ -16,7 +16,7 @@ extern int test_undo_mode;
 
 /* Call this after test_begin(), and before any function below. */
 void test_redis_open(const char *name);
-/* Enable a cluster version. The database must have been opened with test_summed. */
+/* Set the cluster version. One below PBFT_CLUSTER_VERSION_MIN needs the converter's rules. */
 void test_redis_enable(u32 version);
 
 struct test_op {

@@ -195,7 +195,6 @@ static void test_info(void)
 int main(void)
 {
 	test_begin();
-	test_summed = true;
 	test_rates();
 	test_room();
 	test_sweeps();

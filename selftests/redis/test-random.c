@@ -109,6 +109,8 @@ static void test_random(u32 steps)
 		/* The later rules meet the earlier records, and then a store that is often full. */
 		for (u32 j = 0; j < 2; j++) {
 			test_db = db[j];
+			if (!i)
+				test_redis_enable(0);
 			if (i == steps / 3)
 				test_redis_enable(PBFT_CLUSTER_VERSION_MAX);
 			if (i == steps * 2 / 3)
@@ -173,7 +175,6 @@ int main(void)
 	diag("SEED=%u", s);
 	srand(s);
 	test_begin();
-	test_summed = true;
 	test_redis_open("one");
 	db[0] = test_db;
 	test_redis_open("two");

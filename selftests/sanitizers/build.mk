@@ -18,7 +18,7 @@ thread-link := -static-libtsan
 address-progs = $(filter-out pbft-service,$(installed-progs)) \
 	$(filter-out unit-no-memory,$(filter unit-%,$(progs))) \
 	planted-pbftd byzantine-pbftd cut-pbftd open-byzantine open-flood open-request-table \
-	check-history evil-replica execute-log faulty-client pipeline-model
+	check-history evil-replica execute-log convert-log faulty-client pipeline-model
 address-copies := pbft-service lacking-host.so open-slow.so
 thread-progs := pbftd planted-pbftd
 thread-copies = $(filter-out pbftd,$(installed-progs)) lacking-host.so open-slow.so open-flood \

@@ -9,8 +9,6 @@
 #include "pbftd/votes/vote.h"
 #include "lib/ops/kv.h"
 
-bool test_summed;
-
 static char top[64];
 static int remove_one(const char *path, const struct stat *sb, int type,
 		      struct FTW *ftw)
@@ -42,7 +40,6 @@ void test_begin(void)
 		exit(1);
 	}
 	atexit(remove_top);
-	test_summed = getenv("TEST_STATE_FORMAT_2");
 }
 
 int test_open(struct pbft_store **st, const char *name, u64 cluster, u32 epoch,
@@ -50,7 +47,7 @@ int test_open(struct pbft_store **st, const char *name, u64 cluster, u32 epoch,
 {
 	struct pbft_store_opts opts = {
 		.dir = test_path(name), .cluster = cluster, .epoch = epoch,
-		.self = self, .check = check, .map_size = 1u << 30, .summed = test_summed,
+		.self = self, .check = check, .map_size = 1u << 30,
 	};
 
 	err[0] = 0;

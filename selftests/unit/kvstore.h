@@ -7,12 +7,6 @@
 
 #define TEST_CLUSTER	0x1234ull
 
-/*
- * If true, new databases use homomorphic page hashes (state format 2). The environment variable
- * TEST_STATE_FORMAT_2 sets this.
- */
-extern bool test_summed;
-
 /* Create the test's temporary directory. Call this before any other function here. */
 void test_begin(void);
 

@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "requests.h"
-#include "store/format.h"
 
 struct pbft_store *rq_store;
 u64 rq_time;
@@ -11,7 +10,7 @@ u32 rq_cost;
 bool rq_tentative;
 
 static struct pbft_store_opts opts = {
-	.cluster = TEST_CLUSTER, .epoch = 1, .map_size = PBFT_STORE_MAP_DEFAULT, .summed = true,
+	.cluster = TEST_CLUSTER, .epoch = 1, .map_size = PBFT_STORE_MAP_DEFAULT,
 };
 
 static struct pbft_store_req reqs[PBFT_BATCH_MAX];
@@ -37,7 +36,7 @@ static void open_store(void)
 	mdb_env_set_flags(rq_store->env, MDB_NOSYNC, 1);
 }
 
-void rq_open(const char *service, u32 version)
+void rq_open(const char *service)
 {
 	static char dir[512];
 	static u32 opened;
@@ -50,8 +49,6 @@ void rq_open(const char *service, u32 version)
 	opts.dir = dir;
 	opts.service = pbft_service_named(service);
 	open_store();
-	if (version >= PBFT_SINCE_UNANIMOUS)
-		rq_must(pbft_store_enable_version(rq_store, version));
 }
 
 void rq_reopen(void)

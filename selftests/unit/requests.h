@@ -16,8 +16,8 @@ extern bool rq_tentative;	/* execute batches tentatively */
 
 /* Abort the test if a function of the store has returned the error @err. */
 void rq_must(int err);
-/* Close the store, and open a new one of @service at cluster @version. */
-void rq_open(const char *service, u32 version);
+/* Close the store, and open a new one of @service. */
+void rq_open(const char *service);
 void rq_reopen(void);
 
 /* Add request @t of @session, or the client's next request, to the batch. @op is copied. */

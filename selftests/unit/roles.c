@@ -31,7 +31,7 @@ static int set_rules(struct pbft_store *st, const char *text)
 void test_set_rules(struct pbft_store *st, const char *text)
 {
 	if (pbft_apply_members(st) || (!st->members.now && add_membership(st)) ||
-	    pbft_store_enable_version(st, PBFT_SINCE_ROLES) || set_rules(st, text)) {
+	    set_rules(st, text)) {
 		printf("Bail out! cannot set the rules: %s\n", st->err);
 		exit(1);
 	}

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
-progs += pipeline-model execute-log
+progs += pipeline-model execute-log convert-log
 execute-log-src = selftests/user/upgrade/execute-log.c selftests/members/fixture.c
+convert-log-src = $(execute-log-src)
+convert-log-lib = $(old-rules) $(testing)
 pipeline-model-src = selftests/user/clients/pipeline-model.c
 
 # Each preload/NAME.c becomes NAME.so, for LD_PRELOAD.

@@ -6,6 +6,7 @@
 #include "budget.h"
 #include "results.h"
 #include "shared/siphash.h"
+#include "store/format.h"
 #include "store/service_ops.h"
 
 struct pbft_ballot;
@@ -51,11 +52,6 @@ struct pbft_apply {
 		u32 number;
 	} withheld;
 	struct pbft_traces *traces;	/* checksums of recent operations, or NULL */
-	/*
-	 * A client has tried to send several operations in one request, which needs cluster version
-	 * 1. This flag is local, and not part of the replicated state.
-	 */
-	bool wants_cluster_version;
 	bool wakes_voter;	/* the daemon should check at once whether it has a vote to submit */
 	/* The voters have agreed on st->limit through the log (limit.c). */
 	bool limit_replicated;
@@ -79,6 +75,18 @@ struct pbft_apply {
 	struct pbft_budget budget;
 	struct pbft_holders holders;
 };
+
+/* Does the current batch follow the rule PBFT_SINCE_@rule? */
+#define pbft_batch_has(st, rule)	pbft_has_rule((st)->apply->version, rule)
+/* The same for the state, whose version may have risen during the batch. Return 1, 0 or -errno. */
+#define pbft_state_has(st, rule) \
+	(pbft_has_rule(0, rule) ? 1 : pbft_store_has_version(st, PBFT_SINCE_##rule))
+
+/* May the current batch remove more obsolete records in passing? */
+static inline bool pbft_batch_may_clean(const struct pbft_store *st)
+{
+	return !pbft_batch_has(st, BUDGETS) || st->apply->budget.cleanup_bytes < PBFT_CLEANUP_BYTES;
+}
 
 /* An agreed time that leads a batch's own by more than this is the remains of wrong clocks. */
 #define PBFT_TIME_LEAD_MAX	(60 * NSEC_PER_SEC)

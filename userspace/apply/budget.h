@@ -32,7 +32,6 @@ struct pbft_account {
 };
 
 struct pbft_budget {
-	bool enforced;		/* cluster version 3 was enabled before the current batch */
 	u64 work;		/* of the current request or READ */
 	u64 batch_work;		/* of the batch's finished requests */
 	u64 shared_work;	/* the same, but with at most PBFT_KEY_WORK for each key */
@@ -61,18 +60,13 @@ static inline bool pbft_budget_is_spent(const struct pbft_budget *b)
 
 static inline bool pbft_budget_has_memory(const struct pbft_budget *b)
 {
-	return !b->enforced || (b->account->bytes < PBFT_KEY_BYTES && b->bytes < PBFT_BATCH_BYTES);
+	return b->account->bytes < PBFT_KEY_BYTES && b->bytes < PBFT_BATCH_BYTES;
 }
 
 static inline void pbft_budget_charge_memory(struct pbft_budget *b, u64 bytes)
 {
 	b->account->bytes += bytes;
 	b->bytes += bytes;
-}
-
-static inline bool pbft_budget_may_clean(const struct pbft_budget *b)
-{
-	return !b->enforced || b->cleanup_bytes < PBFT_CLEANUP_BYTES;
 }
 
 #endif /* PBFT_APPLY_BUDGET_H */

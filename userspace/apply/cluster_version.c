@@ -15,7 +15,7 @@ union record {
 
 bool pbft_apply_excludes_earlier_releases(const struct pbft_store *st)
 {
-	return pbft_service_of(st)->tick || st->summed;
+	return pbft_has_rule(0, SUMMED) || pbft_service_of(st)->tick || !st->opts.flat_digest;
 }
 
 int pbft_apply_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v)

@@ -4,12 +4,9 @@
  * replicas support. They raise it by a vote, which takes effect at the same point in the log on all
  * replicas. It never falls. lib/ops/cluster_versions.h lists the versions.
  *
- * A correct voter votes for version 1 only once all voters have said that they support it, and for
- * version 2 only once version 1 is active.
- *
- * From version 3 on there are two stages. The votes of a quorum make a version active, which only
- * keeps older machines from becoming voters. The votes of all voters enable it, and only then do
- * results change: code that follows a new rule asks pbft_store_enabled_version().
+ * There are two stages. The votes of a quorum make a version active, which only keeps older
+ * machines from becoming voters. The votes of all voters enable it, and only then do results
+ * change. Versions 1 and 2, which only pbft-convert meets, take effect as soon as they are active.
  */
 #ifndef PBFT_APPLY_CLUSTER_VERSION_H
 #define PBFT_APPLY_CLUSTER_VERSION_H

@@ -51,7 +51,7 @@ int pbft_deferred_get(struct pbft_op *op)
 	op->status = res.status;
 	op->result.len = res.len;
 	memcpy(op->result.out, res.data, res.len);
-	if (!pbft_op_budget(op)->enforced)
+	if (!pbft_batch_has(op->st, BUDGETS))
 		return 0;
 	/* The result is now stored as the reply to this request, so one copy can go. */
 	return pbft_results_save(op->st, session_of(op->client), m->index + 1, PBFT_ST_APP_ERROR,

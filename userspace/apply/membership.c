@@ -174,10 +174,10 @@ int pbft_apply_is_members_op(struct pbft_store *st, const void *op, u32 len)
  * Check that a machine that is to become a voter supports the current cluster version
  * (cluster_version.h).
  *
- * The machine declares itself ready by a PBFT_MEMBERS_READY operation. From cluster version 1 on,
- * that operation ends with an extra byte: the highest version that the machine supports. If that is
- * too low, refuse @op, name the version needed, and return 1. Otherwise strip the byte and return
- * 0. Return -errno on failure.
+ * The machine declares itself ready by a PBFT_MEMBERS_READY operation. That operation ends with
+ * an extra byte: the highest version that the machine supports. If that is missing or too low,
+ * refuse @op, name the version needed, and return 1. Otherwise strip the byte and return 0. Return
+ * -errno on failure.
  */
 static int check_version(struct pbft_op *op)
 {
@@ -190,7 +190,7 @@ static int check_version(struct pbft_op *op)
 	if (m->code != PBFT_MEMBERS_READY)
 		return 0;
 	err = pbft_apply_cluster_version(op->st, &v);
-	if (err || !v.active)
+	if (err || !pbft_has_rule(v.active, PACKED))
 		return err;
 	if (op->len == len + 1 && ((const u8 *)op->data)[len] >= v.active) {
 		op->len = len;
@@ -253,7 +253,7 @@ int pbft_apply_members_execute(struct pbft_op *op)
 		return no_memory(st);
 	op->result.len = len;
 	if (request->code == PBFT_MEMBERS_CHANGE && !result->code &&
-	    st->members.version >= PBFT_SINCE_ROLES)
+	    pbft_has_rule(st->members.version, ROLES))
 		return erase_inherited_results(op) ?: pbft_apply_members_save(st);
 	return pbft_apply_members_save(st);
 }

@@ -17,9 +17,7 @@
 
 int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
 {
-	struct pbft_cluster_version v;
 	enum pbft_handler handler;
-	int err;
 
 	if (pbft_op_begins_with(req->op, req->op_len, PBFT_PACKED_MAGIC))
 		handler = pbft_packed_check(req->op, req->op_len) ? PBFT_HANDLER_PACKED :
@@ -30,14 +28,14 @@ int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
 		handler = PBFT_HANDLER_PACKING_QUERY;
 	else
 		return PBFT_HANDLER_SERVICE;
-	err = pbft_apply_cluster_version(st, &v);
-	if (err)
-		return err;
-	if (v.active)
-		return pbft_can_defer(req->client) ? handler : PBFT_HANDLER_NONE;
-	st->apply->wakes_voter |= !st->apply->wants_cluster_version;
-	st->apply->wants_cluster_version = true;
-	return PBFT_HANDLER_SERVICE;
+	if (!pbft_has_rule(0, PACKED)) {
+		struct pbft_cluster_version v;
+		const int err = pbft_apply_cluster_version(st, &v);
+
+		if (err || !v.active)
+			return err ?: PBFT_HANDLER_SERVICE;
+	}
+	return pbft_can_defer(req->client) ? handler : PBFT_HANDLER_NONE;
 }
 
 /*
@@ -57,8 +55,8 @@ static int execute_within_quota(struct pbft_execution *x, struct pbft_planned *p
 	 * cannot multiply an operation that fills half a request, and the first piece of an upload
 	 * to mvcc relies on being executed.
 	 */
-	if (!pbft_budget_has_memory(&st->apply->budget) && !pbft_service_of(st)->begin &&
-	    p->req.op_len <= PBFT_OP_MAX / 2)
+	if (pbft_batch_has(st, BUDGETS) && !pbft_budget_has_memory(&st->apply->budget) &&
+	    !pbft_service_of(st)->begin && p->req.op_len <= PBFT_OP_MAX / 2)
 		p->handler = PBFT_HANDLER_BUSY;
 	if (!pbft_service_enforces_limit(st))
 		st->limit = min(limit, used + st->results + x->packed_quota);
@@ -78,7 +76,7 @@ int pbft_packed_execute(struct pbft_execution *x, struct pbft_packed_plan *plan,
 	struct pbft_op op;
 
 	/* Each request brings a part of the quota, which earlier requests cannot have used. */
-	if (x->st->apply->budget.enforced)
+	if (pbft_batch_has(x->st, BUDGETS))
 		x->packed_quota += PBFT_OP_WRITES_MAX;
 	for (; plan->done < plan->count; plan->done++) {
 		const u32 i = plan->done;

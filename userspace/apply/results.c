@@ -260,7 +260,7 @@ static int count_result(struct pbft_store *st, u32 session, u64 t, u32 bytes)
 int pbft_results_save(struct pbft_store *st, u32 session, u64 t, u8 status, const void *data,
 		      u32 len)
 {
-	if (!st->apply->budget.enforced)
+	if (!pbft_batch_has(st, BUDGETS))
 		return pbft_store_save_reply(st, session, t, status, data, len);
 	return count_result(st, session, t, counted(len)) ?:
 	       pbft_store_save_reply(st, session, t, status, data, len) ?:

@@ -31,7 +31,7 @@ int pbft_wall_clock_count(struct pbft_op *op, const struct pbft_ballot *b)
 	union pbft_wall_clock w;
 	int err;
 
-	if (op->st->apply->version < PBFT_SINCE_PROPOSED_TIME)
+	if (!pbft_batch_has(op->st, PROPOSED_TIME))
 		return pbft_vote_refuse(op);
 	err = pbft_wall_clock_get(op->st, op->st->head.time, &w);
 	if (err)

@@ -208,7 +208,7 @@ int pbft_etcd_import(const struct pbft_snap_file *f, struct pbft_snap_consumer *
 	rc = bolt_walk(&e.bolt) ?: check_complete(&e) ?: check_limits(&e);
 	fstat(f->fd, &sb);
 	*info = (struct pbft_snap_info){
-		.service = "mvcc", .summed = true, .enabled = PBFT_SINCE_EVENT_SEQUENCE,
+		.service = "mvcc", .summed = true, .enabled = PBFT_CLUSTER_VERSION_MAX,
 		.saved = sb.st_mtime * NSEC_PER_SEC,
 		.etcd = { max(e.last.rev, e.compacted) ?: 1, e.n_keys,
 			  e.leases.len / sizeof(struct etcd_lease), e.users_and_roles, e.bolt.has_checksum },

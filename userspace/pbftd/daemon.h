@@ -7,6 +7,8 @@
 #include "pbftd/membership/manager.h"
 #include "pbftd/monitor/activity.h"
 
+/* Does --db need pbft-convert? Then log the command. Call this before any file is written. */
+bool pbft_daemon_needs_conversion(struct daemon *d);
 /* Begin the tasks of the process (tasks.c). Return 0, or -errno with a message in d->err. */
 int pbft_daemon_begin(struct daemon *d);
 /*

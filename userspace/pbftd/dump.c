@@ -72,10 +72,8 @@ int pbft_dump_head(const struct options *o)
 	put_string(head, "root", text[1]);
 	if (!rc)
 		put_u64(head, "generation", generation);
-	if (st->summed)
-		put_u64(head, "format", 2);
-	if (version)
-		put_u64(head, "version", version);
+	put_u64(head, "format", 2);
+	put_u64(head, "version", version);
 	print_head(head);
 	pbft_store_close(st);
 	return output_complete() ? EXIT_OK : EXIT_FAILED;

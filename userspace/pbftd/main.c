@@ -360,6 +360,8 @@ int main(int argc, char **argv)
 		return pbft_dump_head(&o);
 	if (o.dump_records)
 		return pbft_dump_records(&o);
+	if (pbft_daemon_needs_conversion(&d))
+		return o.exit_final ? EXIT_FINAL : EXIT_FAILED;
 	pbft_self_check_begin(&check, &o, &manager);
 	rc = pbft_daemon_begin(&d) ?: run_daemon(&d);
 	if (rc == -EINTR)

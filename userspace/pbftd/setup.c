@@ -12,6 +12,7 @@
 #include "pbftd/genesis.h"
 #include "pbftd/votes/vote.h"
 #include "lib/config/resolve.h"
+#include "lib/journal/epoch.h"
 #include "lib/netlink/control_socket.h"
 #include "lib/util/lock.h"
 #include "lib/log/log.h"
@@ -144,7 +145,6 @@ static int find_damage(struct daemon *d)
 
 static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self, bool has_peers)
 {
-	const struct pbft_cluster *c = d->config->cluster;
 	struct options *o = d->o;
 	int rc = 0;
 
@@ -154,7 +154,6 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self, bool h
 	o->store.epoch = epoch;
 	o->store.self = self;
 	o->store.stop_fd = d->sigfd;
-	o->store.summed = c && c->state_format == 2;
 	o->store.background = true;
 	/* With --genesis, an empty database would begin the cluster anew. */
 	o->store.replaceable = has_peers && !o->user.genesis && !o->store.check;
@@ -318,6 +317,25 @@ bool pbft_daemon_endpoint_is_back(struct daemon *d)
 
 	return p->no_endpoint && !pbft_node_check_listen(p, p->cluster) &&
 	       !pbft_listener_open(&d->manager->listeners, p, p->cluster);
+}
+
+bool pbft_daemon_needs_conversion(struct daemon *d)
+{
+	struct options *o = d->o;
+	char err[PBFT_ERR_MAX], joining[PATH_MAX];
+
+	o->store.advice.cluster_file = o->user.cluster_path;
+	o->store.advice.journal = o->user.journal;
+	o->store.advice.command = o->exec.service;
+	if (!o->db || !pbft_store_needs_conversion(&o->store, err, sizeof(err)))
+		return false;
+	snprintf(joining, sizeof(joining), "%s/" PBFT_MEMBERS_DIR "/" PBFT_JOIN_FILE, o->db);
+	o->store.log_is_empty = access(o->user.journal ?: "", F_OK) ? !access(joining, F_OK) :
+				pbft_journal_file_has_no_batch(o->user.journal);
+	if (o->store.log_is_empty && !pbft_store_needs_conversion(&o->store, err, sizeof(err)))
+		return false;
+	pbft_log(LOG_ERR, "%s", err);
+	return true;
 }
 
 int pbft_daemon_open(struct daemon *d)

@@ -35,8 +35,9 @@ u32 pbft_snap_state_epoch(const struct pbft_snap_info *info)
 	for (u32 epoch = 1; info->origin.restores && epoch <= RESTORED_EPOCH_MAX; epoch++) {
 		const struct pbft_digest id =
 			pbft_restore_id(&info->origin, info->cluster, epoch, &info->members, 0);
+		const struct pbft_digest later = pbft_origin_id(&id);
 
-		if (pbft_digest_eq(&id, &info->origin.id))
+		if (pbft_digest_eq(&id, &info->origin.id) || pbft_digest_eq(&later, &info->origin.id))
 			return epoch;
 	}
 	return 0;

@@ -14,13 +14,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/ops/mvcc.h"
 #include "format.h"
 #include "lib/ops/kv.h"
 #include "lib/util/hex.h"
 #include "store/clock_record.h"
 #include "store/offline.h"
-#include "store/page_reuse.h"
+#include "store/page_reader.h"
 #include "store/state_record.h"
 #include "store/sums.h"
 
@@ -39,7 +38,6 @@ struct restore {
 	struct pbft_mapping map;
 	u64 uncommitted;
 	char *err;
-	bool exceeds_old_mvcc;	/* see exceeds_old_mvcc() */
 };
 
 static int os_failed(struct restore *r)
@@ -171,13 +169,12 @@ static int begin(struct pbft_snap_consumer *c, const struct pbft_snap_info *info
 		.dir = r->work, .service = &r->service, .cluster = r->o->cluster->cfg.cluster,
 		.epoch = r->o->cluster->cfg.epoch, .self = PBFT_SELF_ANY, .no_snapshots = true,
 		.map_size = PBFT_STORE_MAP_DEFAULT, .space = (size_t)1 << 42,
-		.summed = r->o->cluster->state_format == 2,
 	};
 	int rc;
 
-	if (r->o->revision && (!opts.summed || strcmp(info->service, "mvcc")))
+	if (r->o->revision && strcmp(info->service, "mvcc"))
 		return pbft_snap_fail(r->err, -EINVAL,
-				      "--after-revision needs a snapshot of the service mvcc, and StateFormat = 2");
+				      "--after-revision needs a snapshot of the service mvcc");
 	if (r->o->revision > PBFT_ORIGIN_REVISION_MAX)
 		return pbft_snap_fail(r->err, -EINVAL, "--after-revision is above 2^62");
 	r->service.name = info->service;
@@ -195,16 +192,13 @@ static int begin(struct pbft_snap_consumer *c, const struct pbft_snap_info *info
 static int put_pair(struct pbft_store *st, const struct pbft_snap_entry *r)
 {
 	MDB_val k = { r->e.klen, (void *)r->e.key }, v = { r->e.vlen, (void *)r->e.value };
-	struct pbft_leaf leaf = { .vlen = cpu_to_le32(r->e.vlen) };
 	struct pbft_leaf_key lk;
 	const int rc = mdb_put(st->txn, st->kv, &k, &v, MDB_APPEND);
 
 	if (rc)
 		return pbft_store_fail(st, "write a record", rc);
-	memcpy(leaf.vhash, r->vhash.b, sizeof(leaf.vhash));
 	pbft_leaf_key(&lk, r->page, r->e.key, r->e.klen);
-	return pbft_store_put(st, st->leaf, lk.b, lk.len, &leaf, pbft_leaf_len(st)) ?:
-	       !st->summed ? 0 :
+	return pbft_store_put(st, st->leaf, lk.b, lk.len, "", 0) ?:
 	       pbft_sums_update(st, r->page, r->e.key, r->e.klen, r->e.vlen, &r->vhash, false);
 }
 
@@ -222,33 +216,10 @@ static int commit_part(struct restore *r)
 	return rc ?: pbft_store_unmap_pages(r->st, &r->map) ?: pbft_store_begin(r->st);
 }
 
-/*
- * If the service is mvcc, does @e belong to a long key, a large deletion or a large lease
- * (Documentation/internals/mvcc.rst)? Those need the rules of cluster version 3.
- */
-static bool exceeds_old_mvcc(const struct pbft_page_entry *e)
-{
-	struct mvcc_reader lease = { e->value, e->vlen, false };
-	const u8 type = e->klen ? *(const u8 *)e->key : 0;
-
-	mvcc_get_bytes(&lease, 2 * sizeof(u64));
-	return type == 'N' || type == 'Q' || type == 'R' ||
-	       (type == 'L' && mvcc_get(&lease, 8) > PBFT_MVCC_KEYS_MAX);
-}
-
-/* State format 1 has no cluster version 4, so give an event of mvcc its older key there. */
-static struct pbft_snap_entry in_format_of(const struct pbft_store *st, struct pbft_snap_entry r)
-{
-	if (!st->summed && pbft_is_in_sequence(st->paging, r.e.key, r.e.klen))
-		r.page = pbft_tree_page_of(st->paging, PBFT_SPACE_KV, r.e.key, --r.e.klen);
-	return r;
-}
-
 static int record(struct pbft_snap_consumer *c, const struct pbft_snap_entry *entry)
 {
 	struct restore *r = container_of(c, struct restore, consumer);
 	const struct pbft_page_entry *e = &entry->e;
-	struct pbft_snap_entry pair;
 	int rc;
 
 	if (entry->type == PBFT_SNAP_SESSION) {
@@ -261,9 +232,7 @@ static int record(struct pbft_snap_consumer *c, const struct pbft_snap_entry *en
 		return pbft_snap_fail(r->err, -EBADMSG,
 				      "the snapshot has a key of %u bytes with a value of %u bytes, which is more than this release stores",
 				      e->klen, e->vlen);
-	r->exceeds_old_mvcc |= exceeds_old_mvcc(e);
-	pair = in_format_of(r->st, *entry);
-	rc = put_pair(r->st, &pair);
+	rc = put_pair(r->st, entry);
 	r->uncommitted += 2 * e->klen + e->vlen + PAIR_OVERHEAD;
 	if (!rc && r->uncommitted >= COMMIT_BYTES)
 		rc = commit_part(r);
@@ -281,15 +250,6 @@ static int put_members(struct pbft_store *st, const struct pbft_members *m)
 }
 
 /*
- * No earlier release knows Retain or --after-revision. Such a cluster begins with this release's
- * rules, so that even its first write gets a revision that no earlier restore has used.
- */
-static bool begins_upgraded(const struct restore *r)
-{
-	return (r->o->cluster->retain || r->o->revision) && r->st->summed;
-}
-
-/*
  * Record which snapshot this state was restored from (store/origin.h). The record's id is a hash of
  * everything that the state depends on: the snapshot, the new cluster id and epoch, the new
  * membership, the start time and --after-revision.
@@ -299,13 +259,13 @@ static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 {
 	const struct pbft_config *cfg = &r->o->cluster->cfg;
 	struct pbft_origin origin = {
-		.restores = (info->origin.restores + 1) |
-			    (begins_upgraded(r) && !info->enabled ? PBFT_ORIGIN_EARLY : 0),
+		.restores = (info->origin.restores + 1) | (info->enabled ? 0 : PBFT_ORIGIN_EARLY),
 		.snapshot = info->id,
 		.revision = max(info->origin.revision, r->o->revision),
 	};
 
 	origin.id = pbft_restore_id(&origin, cfg->cluster, cfg->epoch, m, r->o->time);
+	origin.id = pbft_origin_id(&origin.id);
 	return pbft_store_set_origin(r->st, &origin);
 }
 
@@ -327,33 +287,22 @@ static int drop_offers(struct pbft_store *st)
 	return pbft_state_put(st, PBFT_SESSION_SERVICE, 1, PBFT_ST_OK, number, res.len);
 }
 
-/* State format 1 ends at cluster version 1, so it cannot have a state that depends on version 3. */
-static int set_version(struct restore *r, const struct pbft_snap_info *info,
-		       const struct pbft_members *m)
+static int set_version(struct restore *r)
 {
-	const u32 version = max_t(u32, info->enabled, begins_upgraded(r) ? PBFT_SINCE_RESTORE_JUMP : 0);
-
-	if (r->st->summed && version >= PBFT_SINCE_PROPOSED_TIME)
-		return store_failed(r, pbft_store_enable_version(r->st, version) ?:
-				       pbft_wall_clock_distrust(r->st, r->st->head.time, r->o->time));
-	if (!info->enabled || r->st->summed)
-		return 0;
-	if (m->rules || (r->exceeds_old_mvcc && !strcmp(info->service, "mvcc")))
-		return pbft_snap_fail(r->err, -EINVAL,
-				      "the snapshot has roles, long keys, or a large lease or deletion, so the cluster file needs StateFormat = 2");
-	return store_failed(r, pbft_store_enable_version(r->st, 0));
+	return pbft_store_enable_version(r->st, PBFT_CLUSTER_VERSION_MAX) ?:
+	       pbft_wall_clock_distrust(r->st, r->st->head.time, r->o->time);
 }
 
 /*
  * Store the Merkle tree of the restored state. Reuse the page digests in the snapshot's @tree,
- * unless the new cluster's file selects another state format.
+ * unless that has state format 1.
  */
 static int put_tree(struct pbft_store *st, const struct pbft_tree *tree)
 {
 	int rc = 0;
 
 	memcpy(st->tree.page, tree->page, PBFT_TREE_SPACE_PAGES * sizeof(tree->page[0]));
-	if (pbft_tree_summed(tree) != st->summed)
+	if (!pbft_tree_summed(tree))
 		memset(st->dirty, 0xff, PBFT_TREE_SPACE_PAGES / 8);
 	pbft_tree_build(&st->tree, NULL);
 	for (u32 mid = 0; !rc && mid < PBFT_TREE_MIDS; mid++)
@@ -382,10 +331,10 @@ static int done(struct pbft_snap_consumer *c, const struct pbft_snap_info *info,
 
 	r->st->head.time = max(info->head.time, r->o->time);
 	rc = check_id(r, info) ?: check_state_epoch(r, info) ?:
-	     pbft_restored_members(&m, info, r->o, r->err) ?: set_version(r, info, &m);
-	rc = rc ?: store_failed(r, put_members(r->st, &m) ?: put_origin(r, info, &m) ?:
-				   drop_offers(r->st) ?: put_tree(r->st, tree) ?:
-				   pbft_store_commit(r->st));
+	     pbft_restored_members(&m, info, r->o, r->err);
+	rc = rc ?: store_failed(r, set_version(r) ?: put_members(r->st, &m) ?:
+				   put_origin(r, info, &m) ?: drop_offers(r->st) ?:
+				   put_tree(r->st, tree) ?: pbft_store_commit(r->st));
 	pbft_members_free(&m);
 	return rc;
 }

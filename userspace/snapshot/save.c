@@ -184,7 +184,7 @@ static int put_all(struct writer *w, const struct pbft_snapshot *from, struct pb
 	struct pbft_snap_trailer trailer;
 	int rc;
 
-	strcpy(h.algorithm, info->summed ? PBFT_SNAP_ALGORITHM_2 : PBFT_SNAP_ALGORITHM);
+	strcpy(h.algorithm, PBFT_SNAP_ALGORITHM_2);
 	memcpy(h.chain, info->head.chain.b, sizeof(h.chain));
 	memcpy(h.service, info->service, sizeof(h.service));
 	rc = put(w, &h, sizeof(h));
@@ -202,10 +202,8 @@ static int describe(struct writer *w, const struct pbft_snapshot *from, struct p
 	struct pbft_store *st = w->st;
 	int rc = pbft_store_begin(st) ?: pbft_store_check_complete(st);
 
-	*info = (struct pbft_snap_info){ .saved = clock_ns(CLOCK_REALTIME) };
-	w->view = from ? from->view :
-			 (struct pbft_store_view){ .txn = st->txn, .summed = st->summed };
-	info->summed = w->view.summed;
+	*info = (struct pbft_snap_info){ .saved = clock_ns(CLOCK_REALTIME), .summed = true };
+	w->view = from ? from->view : (struct pbft_store_view){ .txn = st->txn };
 	rc = rc ?: pbft_store_load_head(st, &w->view, &info->head, NULL) ?:
 	     pbft_store_identity(st, &info->cluster, &info->epoch) ?:
 	     pbft_store_stored_name(st, info->service) ?:
@@ -221,7 +219,7 @@ int pbft_snap_save(struct pbft_store *st, const struct pbft_snapshot *from,
 {
 	struct writer w = {
 		.st = st, .f = f, .err = err, .buf = malloc(CHUNK),
-		.sum = pbft_snap_sum_new(from ? from->view.summed : st->summed, st->paging),
+		.sum = pbft_snap_sum_new(true, st->paging),
 	};
 	const int rc = !w.sum || !w.buf ? store_failed(&w, -ENOMEM) :
 		       describe(&w, from, info) ?: put_all(&w, from, info);

@@ -93,7 +93,6 @@ static void copy_from_writer(struct pbft_store *st, const struct pbft_store *w)
 	st->written = w->written;
 	st->reclaimed = w->reclaimed;
 	st->sums = w->sums;
-	st->summed = w->summed;
 	st->prepared = w->prepared;
 	memcpy(st->compared, w->compared, sizeof(st->compared));
 	memcpy(st->mismatch, w->mismatch, sizeof(st->mismatch));

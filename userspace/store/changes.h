@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * State transfer by changes, for the summed pages of state format 2.
+ * State transfer by changes, for the pages of keys.
  *
  * The changes of a page since batch X are the keys that were written after X, with their values in
  * a snapshot. They are encoded as a struct pbft_undo_rec for each key, in ascending order. Further

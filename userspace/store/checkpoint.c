@@ -29,7 +29,7 @@ static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node 
 	memset(node, 0, sizeof(*node));
 	memset(&node->digest, 0xff, sizeof(node->digest));
 	node->digest.b[0] = st->opts.self;
-	node->summed = st->summed && pbft_tree_page_space(page) == PBFT_SPACE_KV;
+	node->summed = pbft_tree_page_space(page) == PBFT_SPACE_KV;
 }
 
 /*
@@ -127,7 +127,7 @@ int pbft_store_update_tree(struct pbft_store *st)
 {
 	bool changed[PBFT_TREE_MIDS];
 	u32 mid;
-	int err = pbft_tentative_suspend(st) ?: pbft_wcache_drain(st) ?: pbft_format_update(st);
+	int err = pbft_tentative_suspend(st) ?: pbft_wcache_drain(st);
 
 	if (!err)
 		err = update_tree(st, &st->tree, changed);
@@ -207,7 +207,6 @@ int pbft_store_take_snapshot(struct pbft_store *st, u64 seq)
 	if (!s)
 		return pbft_store_no_memory(st, "a snapshot");
 	s->seq = seq;
-	s->view.summed = st->summed;
 	s->tree = st->tree;
 	/*
 	 * Clear the read transactions of dead processes, such as a killed dump tool, because they

@@ -44,14 +44,14 @@ int pbft_store_write_tree(struct pbft_store *st, u32 mid)
 }
 
 /*
- * In state format 2, only the tree has a digest of a small page's values. So bring it up to date
- * when batches are committed between two checkpoints, or damage to those pages would go unnoticed.
+ * Only the tree has a digest of a small page's values. So bring it up to date when batches
+ * are committed between two checkpoints, or damage to those pages would go unnoticed.
  */
 static int digest_batches(struct pbft_store *st)
 {
 	static const DECLARE_BITMAP(none, PBFT_TREE_PAGES);
 
-	if (!st->summed || st->head.seq == st->committed || !memcmp(st->dirty, none, sizeof(none)))
+	if (st->head.seq == st->committed || !memcmp(st->dirty, none, sizeof(none)))
 		return 0;
 	return pbft_store_update_tree(st);
 }
@@ -64,8 +64,7 @@ int pbft_store_commit(struct pbft_store *st)
 		return err;
 	/*
 	 * Each step writes what the steps before it have produced. The tentative batch must not
-	 * become durable, and its rollback goes through the cache, so it precedes the draining. A
-	 * change of the state format makes pages dirty, so it precedes the digests.
+	 * become durable, and its rollback goes through the cache, so it precedes the draining.
 	 */
 	err = pbft_tentative_suspend(st) ?: pbft_wcache_drain(st) ?: pbft_format_update(st);
 	/* The head lists the pages that are still dirty, and a digest may compute a hash anew. */

@@ -1,11 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Migrates the store from state format 1 to 2. The formats differ in how the state digest is
- * computed (tree/merkle.h), so no record has to be rewritten.
- *
- * The cluster version is a replicated number that enables new features (apply/cluster_version.h).
- * Every replica switches formats at the batch that raises this number to 2. All replicas thus use
- * the same format for a given checkpoint, regardless of when they commit to disk.
+ * The cluster version that a state has enabled (apply/cluster_version.h), and the database's format
+ * number, which keeps releases that lack a version from opening the database.
  *
  * On failure, the functions return -errno with a message in st->err.
  */
@@ -21,23 +17,33 @@
  */
 int pbft_store_enabled_version(struct pbft_store *st, const struct pbft_store_view *view,
 			       u32 *version);
+/* Return 1 if the state that execution sees has at least @version, or else 0. */
+int pbft_store_has_version(struct pbft_store *st, u32 version);
 int pbft_store_enable_version(struct pbft_store *st, u32 version);
 /* Remove the version from the front of a state's service @name. Return it, or 0 if there is none. */
 u32 pbft_strip_version(MDB_val *name);
 /* Durably keep releases that lack cluster version @version from opening the database. */
 int pbft_store_exclude_older(struct pbft_store *st, u32 version);
-bool pbft_store_excludes_older(struct pbft_store *st, u32 version);
-
 /*
- * Update the formats of state and database in the open transaction if the cluster version requires
- * it. The state must not include a tentatively executed batch.
+ * Raise the database's format, in the open transaction, to that of the state's version. The state
+ * must not include a tentatively executed batch.
  */
 int pbft_format_update(struct pbft_store *st);
+/* Is the format below that of PBFT_CLUSTER_VERSION_MIN? */
+bool pbft_format_is_old(struct pbft_store *st);
+/* Give the database the format of @version in the open transaction, even if that is a lower one. */
+int pbft_format_set(struct pbft_store *st, u32 version);
+
 /*
- * Spend about @ns nanoseconds on computing the homomorphic hashes of pages (sums.h), so that the
- * switch to format 2 does not have to read the whole state. Return 1 if all pages of keys have such
- * a hash, or else 0.
+ * lifecycle/too_old.c: these refuse what needs pbft-convert, with -EMEDIUMTYPE. The first returns 0
+ * for a loaded state that this release can run. The others always refuse: the open database, one
+ * whose conversion was interrupted, or the state that is being fetched.
  */
-int pbft_format_prepare(struct pbft_store *st, u64 ns);
+int pbft_store_check_version(struct pbft_store *st);
+int pbft_store_too_old(struct pbft_store *st);
+int pbft_store_refuse_converting(struct pbft_store *st);
+int pbft_store_refuse_old_peers(struct pbft_store *st);
+/* Has an earlier release left an empty state, on which nothing is to be executed? */
+bool pbft_store_is_unused(struct pbft_store *st);
 
 #endif /* PBFT_STORE_FORMAT_H */

@@ -63,8 +63,8 @@ int pbft_key_log_add(struct pbft_store *st, u32 page, const MDB_val *key)
 {
 	const struct logged head = { cpu_to_le16(page), cpu_to_le16(key->mv_size) };
 
-	if (st->summed && (buf_add(&st->written, &head, sizeof(head)) ||
-			   buf_add(&st->written, key->mv_data, key->mv_size)))
+	if (buf_add(&st->written, &head, sizeof(head)) ||
+	    buf_add(&st->written, key->mv_data, key->mv_size))
 		return pbft_store_no_memory(st, "the key log");
 	return 0;
 }
@@ -127,8 +127,6 @@ int pbft_key_log_save(struct pbft_store *st)
 	size_t at = 0;
 	int err, rc;
 
-	if (!st->summed)
-		return 0;
 	err = load_range(st, st->txn, &r);
 	/* Begin anew after a gap, as when an earlier release has used the database. */
 	if (err || le64_to_cpu(r.head) != st->committed || st->head.seq < st->committed) {

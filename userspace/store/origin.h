@@ -2,16 +2,16 @@
 /*
  * The origin record tells from which snapshot file the state was last restored, if from any.
  *
- * Only "pbftctl snapshot restore" writes the record. It is the same on all replicas, so a service's
- * results may depend on it. For example, a service that gives revision numbers to its clients can
- * use the record to reject numbers that the restore has invalidated.
+ * Only a restore and the creation of an empty state write the record. It is the same on all
+ * replicas, so a service's results may depend on it. For example, a service that gives revision
+ * numbers to its clients can use the record to reject numbers that the restore has invalidated.
  */
 #ifndef PBFT_STORE_ORIGIN_H
 #define PBFT_STORE_ORIGIN_H
 
 #include "store.h"
 
-/* Describes the last restore from a snapshot file. All zero if the state was never restored. */
+/* Describes the last restore from a snapshot file. Without one, all but @id is zero. */
 struct pbft_origin {
 	/* The number of restores in this state's history, and perhaps PBFT_ORIGIN_EARLY. */
 	u64 restores;
@@ -19,7 +19,7 @@ struct pbft_origin {
 	/*
 	 * A unique id of this restore, equal on all replicas of the restored cluster. Restoring the
 	 * same snapshot into another cluster or epoch gives another id, and so does every later
-	 * restore.
+	 * restore. It is zero if the log has begun on an empty state before cluster version 7.
 	 */
 	struct pbft_digest id;
 	/* The operator's --after-revision, which all later revisions exceed. It is stored unless 0. */
@@ -41,6 +41,12 @@ static inline u64 pbft_short_revision(u64 time)
 
 	return time > year_2025 ? (time - year_2025) / 10000 : 0;
 }
+
+/*
+ * Return the id of a state that begins at cluster version 7. Release 0.5.0 gives the same origin the
+ * id @earlier, but another state, on which its log must be executed.
+ */
+struct pbft_digest pbft_origin_id(const struct pbft_digest *earlier);
 
 /* Read or write the record of the last restore. Return 0, or -errno with a message in st->err. */
 int pbft_store_origin(struct pbft_store *st, struct pbft_origin *origin);

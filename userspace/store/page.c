@@ -13,7 +13,6 @@
 #include "lib/util/buf.h"
 #include "lib/ops/kv.h"
 #include "page_reader.h"
-#include "page_reuse.h"
 #include "sums.h"
 
 #define LABEL_SESSION	"pbft state session v1"
@@ -201,24 +200,17 @@ static int sum_entry(struct pbft_store *st, const struct pbft_store_view *v,
 		     const struct pbft_leaf_walk *w, struct pbft_page_sum *sum)
 {
 	const u8 *key = (const u8 *)w->key.mv_data + 2;
-	const struct pbft_leaf *leaf = w->val.mv_data;
 	struct pbft_digest vhash;
 	struct session_sum s;
 	MDB_val val;
 	int err;
 
-	if (pbft_tree_page_space(w->page) == PBFT_SPACE_KV && w->view.summed) {
+	if (pbft_tree_page_space(w->page) == PBFT_SPACE_KV) {
 		err = load_value(st, v, key, w->key.mv_size - 2, &val);
 		if (err)
 			return err;
 		pbft_value_digest(&vhash, val.mv_data, val.mv_size);
 		pbft_page_sum_add(sum, key, w->key.mv_size - 2, val.mv_size, &vhash);
-		return 0;
-	}
-	if (pbft_tree_page_space(w->page) == PBFT_SPACE_KV) {
-		memcpy(vhash.b, leaf->vhash, sizeof(vhash.b));
-		pbft_page_sum_add(sum, key, w->key.mv_size - 2,
-				  le32_to_cpu(leaf->vlen), &vhash);
 		return 0;
 	}
 	err = sum_session(st, v, key, &s);
@@ -229,19 +221,15 @@ static int sum_entry(struct pbft_store *st, const struct pbft_store_view *v,
 	return 0;
 }
 
-/*
- * Compute the Merkle tree node of @page as the view @v sees it. If @summed, compute it as in state
- * format 2, from a homomorphic hash (sums.h), even if @v has format 1.
- */
-static int compute(struct pbft_store *st, const struct pbft_store_view *v, u32 page, bool summed,
-		   struct pbft_tree_node *out)
+int pbft_page_compute(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
+		      struct pbft_tree_node *out)
 {
 	struct pbft_leaf_walk w;
 	int ret = pbft_walk_start(st, v, page, &w);
 
 	if (ret)
 		return ret;
-	pbft_page_sum_start(&st->sum, page, summed);
+	pbft_page_sum_start(&st->sum, page, true);
 	while ((ret = pbft_walk_next(st, &w)) > 0) {
 		ret = sum_entry(st, v, &w, &st->sum);
 		if (ret)
@@ -256,29 +244,19 @@ static int compute(struct pbft_store *st, const struct pbft_store_view *v, u32 p
 	return ret;
 }
 
-int pbft_page_compute(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
-		      struct pbft_tree_node *out)
+int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *out)
 {
-	return compute(st, v, page, v ? v->summed : st->summed, out);
-}
+	int err;
 
-int pbft_page_summed(struct pbft_store *st, u32 page, struct pbft_tree_node *out)
-{
-	int err = pbft_sums_load(st);
-
+	if (pbft_tree_page_space(page) != PBFT_SPACE_KV)
+		return pbft_page_compute(st, NULL, page, out);
+	err = pbft_sums_load(st);
 	if (err || pbft_sums_node(st, page, out))
 		return err;
-	err = compute(st, NULL, page, true, out);
+	err = pbft_page_compute(st, NULL, page, out);
 	if (!err)
 		pbft_sums_set(st, page, &st->sum.summed);
 	return err;
-}
-
-int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *out)
-{
-	if (st->summed && pbft_tree_page_space(page) == PBFT_SPACE_KV)
-		return pbft_page_summed(st, page, out);
-	return compute(st, NULL, page, false, out);
 }
 
 /* ---- encoding --------------------------------------------------------------- */
@@ -557,20 +535,12 @@ int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_p
 	struct install in = { .st = st };
 	struct pbft_session_rec rec;
 	struct pbft_leaf_key lk;
-	struct pbft_digest vhash = { 0 };
-	struct pbft_leaf leaf;
 	int err;
 
 	pbft_leaf_key(&lk, page, e->key, e->klen);
-	if (pbft_tree_page_space(page) == PBFT_SPACE_KV) {
-		if (!st->summed)
-			pbft_value_digest(&vhash, e->value, e->vlen);
-		memcpy(leaf.vhash, vhash.b, sizeof(leaf.vhash));
-		leaf.vlen = cpu_to_le32(e->vlen);
-		return pbft_store_put(st, st->kv, e->key, e->klen, e->value,
-				      e->vlen) ?:
-		       pbft_store_put(st, st->leaf, lk.b, lk.len, &leaf, pbft_leaf_len(st));
-	}
+	if (pbft_tree_page_space(page) == PBFT_SPACE_KV)
+		return pbft_store_put(st, st->kv, e->key, e->klen, e->value, e->vlen) ?:
+		       pbft_store_put(st, st->leaf, lk.b, lk.len, "", 0);
 	in.client = pbft_be32_get(e->key);
 	err = walk_session(e, &rec, install_reply, &in);
 	return err ?: pbft_store_put(st, st->session, e->key, 4, &rec,

@@ -2,7 +2,6 @@
 /* Reads and verifies pages of any size in constant memory: see page_reader.h. */
 #include <errno.h>
 #include "page_reader.h"
-#include "page_reuse.h"
 
 void pbft_page_open_encoded(struct pbft_page_reader *r, u32 page, const void *data, u64 len)
 {
@@ -49,50 +48,17 @@ void pbft_page_close(struct pbft_page_reader *r)
 	free(r->entry.data);
 }
 
-static bool trusted(const struct pbft_store *st, u32 page)
-{
-	return st && st->txn && !st->summed && pbft_tree_page_space(page) == PBFT_SPACE_KV &&
-	       test_bit(page, st->sound) && !test_bit(page, st->damaged) &&
-	       !test_bit(page, st->dirty);
-}
-
-static const struct pbft_leaf *leaf_of(struct pbft_store *st, u32 page, const struct pbft_page_entry *e)
-{
-	struct pbft_leaf_key lk;
-	MDB_val k, v;
-
-	pbft_leaf_key(&lk, page, e->key, e->klen);
-	k = (MDB_val){ lk.len, lk.b };
-	return mdb_get(st->txn, st->leaf, &k, &v) || v.mv_size != sizeof(struct pbft_leaf) ?
-		       NULL :
-		       v.mv_data;
-}
-
-bool pbft_known_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
-		      struct pbft_digest *vhash)
-{
-	const struct pbft_leaf *leaf = trusted(st, page) ? leaf_of(st, page, e) : NULL;
-	MDB_val k = { e->klen, (void *)e->key }, v;
-
-	if (!leaf || le32_to_cpu(leaf->vlen) != e->vlen || mdb_get(st->txn, st->kv, &k, &v) ||
-	    v.mv_size != e->vlen || memcmp(v.mv_data, e->value, e->vlen))
-		return false;
-	memcpy(vhash->b, leaf->vhash, sizeof(vhash->b));
-	return true;
-}
-
 int pbft_page_check(struct pbft_page_reader *r, const struct pbft_tree_node *want,
-		    struct pbft_page_sum *sum, struct pbft_store *st)
+		    struct pbft_page_sum *sum)
 {
 	const struct pbft_page_entry *e = &r->at;
 	struct pbft_tree_node got;
 	struct pbft_digest vhash;
 	int ret;
 
-	pbft_page_sum_start(sum, r->page, want->summed);
+	pbft_page_sum_start(sum, r->page, true);
 	while ((ret = pbft_page_read(r)) > 0) {
-		ret = pbft_known_entry(st, r->page, e, &vhash) ? 0 :
-		      pbft_page_entry_digest(r->page, e, &vhash);
+		ret = pbft_page_entry_digest(r->page, e, &vhash);
 		if (ret)
 			break;
 		pbft_page_sum_add(sum, e->key, e->klen, e->vlen, &vhash);
@@ -104,40 +70,21 @@ int pbft_page_check(struct pbft_page_reader *r, const struct pbft_tree_node *wan
 	return ret;
 }
 
-static int verify(struct pbft_store *st, struct pbft_page_sum *sum, u32 page,
-		  const struct pbft_tree_node *want, const void *data, u64 len)
+int pbft_page_verify_into(struct pbft_page_sum *sum, u32 page, const struct pbft_tree_node *want,
+			  const void *data, u64 len)
 {
 	struct pbft_page_reader r;
 
 	pbft_page_open_encoded(&r, page, data, len);
-	return len == want->size ? pbft_page_check(&r, want, sum, st) : -EBADMSG;
+	return len == want->size ? pbft_page_check(&r, want, sum) : -EBADMSG;
 }
 
 int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
 		     const void *data, u64 len)
 {
 	struct pbft_page_sum sum = { 0 };
-	int ret = verify(NULL, &sum, page, want, data, len);
+	int ret = pbft_page_verify_into(&sum, page, want, data, len);
 
 	pbft_page_sum_free(&sum);
-	return ret;
-}
-
-int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tree_node *want,
-			   const void *data, u64 len)
-{
-	const bool mine = pbft_store_idle(st) && test_bit(page, st->sound);
-	int ret = (mine ? pbft_store_begin(st) : 0) ?: verify(st, &st->sum, page, want, data, len);
-
-	if (mine)
-		pbft_store_abort(st);
-	/*
-	 * The check above has reused value digests from our own state, which may be corrupt. Hash
-	 * every value before blaming the peer.
-	 */
-	if (ret == -EBADMSG && test_bit(page, st->sound)) {
-		__clear_bit(page, st->sound);
-		ret = verify(NULL, &st->sum, page, want, data, len);
-	}
 	return ret;
 }

@@ -54,11 +54,10 @@ int pbft_page_encode_entry(struct pbft_store *st, const struct pbft_store_view *
 int pbft_page_entry_len(struct pbft_store *st, const struct pbft_store_view *v,
 			const struct pbft_leaf_walk *w, bool index, u64 *len);
 
-/*
- * Check the entries of @r against @want, using @sum. Values that the local state @st already has
- * are not hashed again; @st may be NULL. Return 0, -EBADMSG or another -errno.
- */
+/* Check the entries of @r against @want, using @sum. Return 0, -EBADMSG or another -errno. */
 int pbft_page_check(struct pbft_page_reader *r, const struct pbft_tree_node *want,
-		    struct pbft_page_sum *sum, struct pbft_store *st);
+		    struct pbft_page_sum *sum);
+/* Write one entry of a fetched page in the open transaction (page.c). */
+int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e);
 
 #endif /* PBFT_STORE_PAGE_READER_H */

@@ -31,8 +31,8 @@ u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit)
 	const u64 most = pbft_store_is_kv(st) ? batch_limit :
 			 pbft_service_enforces_limit(st) ? st->service->batch_growth(batch_limit) :
 			 (u64)PBFT_BATCH_MAX * PBFT_OP_WRITES_MAX;
-	/* In state format 2, stored results may come to take their share at any time. */
-	const u64 limit = st->limit - (st->summed ? st->limit / PBFT_RESULTS_SHARE : 0);
+	/* Stored results may come to take their share at any time. */
+	const u64 limit = st->limit - st->limit / PBFT_RESULTS_SHARE;
 
 	if (!batch_limit || st->used > limit)
 		return 0;

@@ -74,7 +74,10 @@ void pbft_store_view_close(struct pbft_store_view *v);
 int pbft_store_view_get(struct pbft_store *st, const struct pbft_store_view *v, MDB_dbi dbi,
 			const void *key, size_t klen, MDB_val *val);
 
-/* An iterator over the entries (leaves) that the index table st->leaf has for one page. */
+/*
+ * An iterator over the entries (leaves) that the index table st->leaf has for one page. Their values
+ * mean nothing, except to write_back.c.
+ */
 struct pbft_leaf_walk {
 	MDB_val key, val;	/* the current entry; its key begins with the page number */
 	MDB_cursor *cur;
@@ -102,20 +105,6 @@ struct pbft_leaf_key {
 	u8 b[PBFT_LEAF_KEY_MAX];
 	u32 len;
 };
-
-/*
- * The value of a key's entry in the page index (st->leaf) in state format 1. In format 2, and for
- * client sessions in both formats, index entries are written with empty values.
- */
-struct pbft_leaf {
-	u8 vhash[PBFT_DIGEST_LEN];
-	__le32 vlen;
-} __packed;
-
-static inline size_t pbft_leaf_len(const struct pbft_store *st)
-{
-	return st->summed ? 0 : sizeof(struct pbft_leaf);
-}
 
 struct pbft_session_rec {
 	__le64 session;
@@ -220,11 +209,8 @@ static inline u64 pbft_session_low(u64 next)
 
 /* service_name.c: record the service's name in a new database. Return 0 or -errno. */
 int pbft_store_write_name(struct pbft_store *st);
-/*
- * Check that the database belongs to the service that this daemon runs. @named is false if the
- * database's format records no service name, which implies the key-value store.
- */
-int pbft_store_check_name(struct pbft_store *st, bool named);
+/* Check that the database belongs to the service that this daemon runs. */
+int pbft_store_check_name(struct pbft_store *st);
 /* Check that a fetched state belongs to the service that this daemon runs. */
 int pbft_store_check_state(struct pbft_store *st);
 
@@ -283,18 +269,12 @@ static inline bool pbft_store_idle(const struct pbft_store *st)
 	return !st->txn && !st->cache.n_dirty && st->head.seq == st->committed;
 }
 
-/* Check that the database is ours and has a known format, and set st->summed from that. */
+/* Check that the database is ours and has a known format. */
 int pbft_store_check_identity(struct pbft_store *st);
+/* Does the checked database belong to a member that does not vote? */
+bool pbft_store_is_standby(struct pbft_store *st);
 /* Record the database's identity and format in the open transaction. */
 int pbft_store_write_identity(struct pbft_store *st);
-/*
- * Raise the database's format number, so that releases that do not support cluster version 1
- * (apply/cluster_version.h) refuse to open it. Return 1 if the number changed, 0 if it was raised
- * already, or -errno.
- */
-int pbft_store_mark_versioned(struct pbft_store *st);
-/* The same for a @version of 3 or above, and a state of format 2. Return 0 or -errno. */
-int pbft_store_mark_unanimous(struct pbft_store *st, u32 version);
 /*
  * Write a record directly to LMDB. This and pbft_store_reserve() bypass the write-back cache, and
  * need pbft_store_begin() first. Operations are executed through cache.h instead.

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Records which service a state belongs to. Early releases have only one service, the key-value
- * store. To stay compatible with them, a database of that service records no name. A database of
- * any other service has a name, and a format number that the early releases reject.
+ * Records which service a state belongs to, and its cluster version. A database that records no
+ * name is one of the key-value store.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -19,8 +18,8 @@
  * included, states of different services have different digests, so a replica notices if it fetches
  * the state of another service.
  *
- * From cluster version 3 on, the name there begins with that version, as in "v3:mvcc". A release
- * that lacks the version thus refuses the state, instead of executing by its older rules.
+ * The name there begins with the enabled cluster version, as in "v7:mvcc". A release that lacks the
+ * version thus refuses the state, instead of executing by its older rules.
  */
 #define MARK	PBFT_SESSION_SERVICE
 
@@ -43,14 +42,16 @@ static bool is_our_service(const struct pbft_store *st, const MDB_val *name)
 	       !memcmp(name->mv_data, pbft_store_service_name(st), name->mv_size);
 }
 
-int pbft_store_check_name(struct pbft_store *st, bool named)
+int pbft_store_check_name(struct pbft_store *st)
 {
-	MDB_val name = { 2, "kv" };
-	int err = named ? pbft_store_get(st, st->txn, st->meta, NAME, sizeof(NAME) - 1, &name) : 0;
+	MDB_val name;
+	const int err = pbft_store_get(st, st->txn, st->meta, NAME, sizeof(NAME) - 1, &name);
 
-	if (err && err != -ENOENT)
+	if (err == -ENOENT)
+		name = (MDB_val){ 2, "kv" };
+	else if (err)
 		return err;
-	if (err || name.mv_size > PBFT_SERVICE_NAME_MAX) {
+	if (name.mv_size > PBFT_SERVICE_NAME_MAX) {
 		pbft_store_damaged(st, "the name of its service is missing");
 		return -EINVAL;
 	}
@@ -114,6 +115,13 @@ int pbft_store_enabled_version(struct pbft_store *st, const struct pbft_store_vi
 	return load_mark(st, view, &name, version);
 }
 
+int pbft_store_has_version(struct pbft_store *st, u32 version)
+{
+	u32 enabled;
+
+	return pbft_store_enabled_version(st, NULL, &enabled) ?: enabled >= version;
+}
+
 int pbft_store_enable_version(struct pbft_store *st, u32 version)
 {
 	char name[16 + PBFT_SERVICE_NAME_MAX];
@@ -134,6 +142,8 @@ int pbft_store_check_state(struct pbft_store *st)
 	if (version > PBFT_CLUSTER_VERSION_MAX)
 		return pbft_store_error(st, -EINVAL, "%s: the other replicas have cluster version %u, and this release knows up to %u; upgrade this machine",
 					st->opts.dir, version, PBFT_CLUSTER_VERSION_MAX);
+	if (version < PBFT_CLUSTER_VERSION_MIN && !st->opts.converts)
+		return pbft_store_refuse_old_peers(st);
 	if (is_our_service(st, &name))
 		return 0;
 	return pbft_store_error(st, -EINVAL, "%s: the other replicas have the service %.*s, and this one %s" REMEDY,

@@ -124,7 +124,7 @@ int pbft_walk_start(struct pbft_store *st, const struct pbft_store_view *v, u32 
 	if (v)
 		w->view = *v;
 	else
-		w->view = (struct pbft_store_view){ .txn = st->txn, .summed = st->summed };
+		w->view = (struct pbft_store_view){ .txn = st->txn };
 	if (w->view.past)
 		w->at = lower_bound(w->view.past, 0, PBFT_TABLE_LEAF, w->prefix,
 				    sizeof(w->prefix));
@@ -236,9 +236,7 @@ int pbft_walk_next(struct pbft_store *st, struct pbft_leaf_walk *w)
 	if (ret <= 0)
 		return ret;
 	if (w->key.mv_size > PBFT_LEAF_KEY_MAX ||
-	    (session ? w->key.mv_size != 2 + 4 :
-		       w->key.mv_size < 3 ||
-		       (!w->view.summed && w->val.mv_size != sizeof(struct pbft_leaf))))
+	    (session ? w->key.mv_size != 2 + 4 : w->key.mv_size < 3))
 		return pbft_store_damaged(st, "a page's index is malformed");
 	return 1;
 }
@@ -423,7 +421,6 @@ static int verify_snapshot(struct pbft_store *st, struct pbft_snapshot *s,
 		return -EBADMSG;
 	if (err)
 		return err;
-	s->view.summed = pbft_tree_summed(&s->tree);
 	return head.seq == f->seq &&
 	       pbft_digest_eq(&s->tree.root.digest, &f->root) ? 0 : -EBADMSG;
 }
@@ -441,7 +438,8 @@ static int restore_snapshot(struct restore *re, const struct found *f)
 	s->view.past = re->past;
 	s->view.since = f->since;
 	err = verify_snapshot(st, s, f);
-	if (err) {
+	/* The undo log may reach back to state format 1, whose pages cannot be served. */
+	if (err || !pbft_tree_summed(&s->tree)) {
 		free(s);
 		return err;
 	}

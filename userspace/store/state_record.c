@@ -2,6 +2,7 @@
 /* Replicated records of pbftd itself: see state_record.h. */
 #include <errno.h>
 
+#include "format.h"
 #include "origin.h"
 #include "state_record.h"
 
@@ -89,6 +90,17 @@ bool pbft_origin_decode(struct pbft_origin *origin, const void *data, u32 len)
 	memcpy(origin->id.b, rec->id, sizeof(rec->id));
 	origin->revision = len > ORIGIN_MIN ? le64_to_cpu(rec->revision) : 0;
 	return origin->revision <= PBFT_ORIGIN_REVISION_MAX;
+}
+
+struct pbft_digest pbft_origin_id(const struct pbft_digest *earlier)
+{
+	static const char label[] = "pbft origin v7";
+	const struct pbft_iov iov[] = { { label, sizeof(label) - 1 }, { earlier->b, PBFT_DIGEST_LEN } };
+	struct pbft_digest id;
+
+	_Static_assert(PBFT_CLUSTER_VERSION_MAX == 7, "another first state needs another id");
+	pbft_hash(&id, iov, ARRAY_SIZE(iov));
+	return id;
 }
 
 int pbft_store_origin(struct pbft_store *st, struct pbft_origin *origin)

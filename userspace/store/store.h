@@ -21,7 +21,7 @@
  *
  * This rejects, without changing it, a database of another cluster, epoch, replica or service, one
  * of an unknown format, a damaged one, and a directory that holds other files. Return 0, or -errno
- * with an error message in @err.
+ * with an error message in @err. That is -EMEDIUMTYPE if the database needs pbft-convert.
  */
 int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 		    char *err, size_t errlen);
@@ -215,6 +215,9 @@ void pbft_store_unpin(struct pbft_store *st, u64 now);
  */
 int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
 		     const void *data, u64 len);
+/* The same, but leave the page's hash in @sum. */
+int pbft_page_verify_into(struct pbft_page_sum *sum, u32 page, const struct pbft_tree_node *want,
+			  const void *data, u64 len);
 /* Delete all entries of @page in the open transaction. */
 int pbft_page_clear(struct pbft_store *st, u32 page);
 /**
@@ -234,8 +237,8 @@ int pbft_page_prefill(struct pbft_store *st, u32 page,
 int pbft_page_compute(struct pbft_store *st, const struct pbft_store_view *v, u32 page,
 		      struct pbft_tree_node *out);
 /*
- * Compute the Merkle tree node of a changed page. This takes constant time in state format 2, where
- * the page's hash is updated incrementally (sums.h).
+ * Compute the Merkle tree node of a changed page. This takes constant time for a page of keys,
+ * whose hash is updated incrementally (sums.h).
  */
 int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *out);
 
@@ -352,5 +355,7 @@ int pbft_store_verify_recent(struct pbft_store *st);
  */
 int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
 			size_t errlen);
+/* Would pbft_store_open() return -EMEDIUMTYPE? Then set @err. Only LMDB's lock file is written. */
+bool pbft_store_needs_conversion(const struct pbft_store_opts *opts, char *err, size_t errlen);
 
 #endif /* PBFT_STORE_STORE_H */

@@ -131,7 +131,7 @@ int pbft_sums_load(struct pbft_store *st)
 	if (sums == MAP_FAILED)
 		return no_memory(st);
 	st->sums = sums;
-	err = st->summed && st->sums_db ? load_table(st, st->sums) : 0;
+	err = st->sums_db ? load_table(st, st->sums) : 0;
 	for (u32 page = 0; !err && page < PAGES; page++)
 		verify(st, st->sums, page);
 	if (err)
@@ -171,7 +171,7 @@ static int write_pending(struct pbft_store *st, struct pbft_sums *s)
 	return put(st, PAGES + s->logged - n, s->pending, n * sizeof(s->pending[0]));
 }
 
-int pbft_sums_erase(struct pbft_store *st)
+static int erase(struct pbft_store *st)
 {
 	const int rc = mdb_drop(st->txn, st->sums_db, 0);
 
@@ -211,14 +211,14 @@ static int rewrite(struct pbft_store *st, struct pbft_sums *s)
 	s->logged = 0;
 	s->rewrite = false;
 	s->changed = true;
-	return pbft_sums_erase(st) ?: store_larger(st, s, STORE_MAY);
+	return erase(st) ?: store_larger(st, s, STORE_MAY);
 }
 
 int pbft_sums_save(struct pbft_store *st)
 {
 	struct pbft_sums *s = st->sums;
 
-	if (!s || !st->summed)
+	if (!s)
 		return 0;
 	return write_pending(st, s) ?: s->rewrite ? rewrite(st, s) : store_larger(st, s, STORE_MUST);
 }
@@ -291,7 +291,7 @@ int pbft_sums_restart(struct pbft_store *st, u32 page)
 	const int err = pbft_sums_load(st);
 
 	pbft_sums_invalidate(st, page);
-	if (!err && st->summed)
+	if (!err)
 		pbft_sums_set(st, page, &empty);
 	return err;
 }

@@ -3,9 +3,6 @@
  * Maintains a homomorphic hash ("sum") for each Merkle tree page that holds keys. A write updates
  * the sum without reading the page's other entries. A missing sum is recomputed from the entries.
  *
- * Only state format 2 uses sums for the state digest (tree/merkle.h). In format 1, they exist only
- * while the migration to format 2 is being prepared.
- *
  * All functions need an open transaction. Those that return int return 0, or -errno with st->err.
  */
 #ifndef PBFT_STORE_SUMS_H
@@ -33,26 +30,18 @@ int pbft_sums_update(struct pbft_store *st, u32 page, const void *key, u32 klen,
 /* Discard the homomorphic hash of @page. Call if its entries change without pbft_sums_update(). */
 void pbft_sums_invalidate(struct pbft_store *st, u32 page);
 /*
- * Call before @page is replaced. In state format 2 this resets its homomorphic hash to that of an
- * empty page, to which the caller then adds the new entries.
+ * Call before @page is replaced. This resets its homomorphic hash to that of an empty page, to
+ * which the caller then adds the new entries.
  */
 int pbft_sums_restart(struct pbft_store *st, u32 page);
 
 /* Write the changes of the homomorphic hashes to the database. Call this just before a commit. */
 int pbft_sums_save(struct pbft_store *st);
-/* Delete the homomorphic hashes that the database stores. */
-int pbft_sums_erase(struct pbft_store *st);
 /*
  * Call when the write transaction ends. If it changed any page's hash and was aborted, this drops
  * all hashes from memory, so that the committed ones are loaded again.
  */
 void pbft_sums_ended(struct pbft_store *st, bool committed);
 void pbft_sums_free(struct pbft_store *st);
-
-/*
- * Compute the Merkle tree node that @page has in state format 2 (page.c). If the page has no
- * homomorphic hash yet, compute and keep one.
- */
-int pbft_page_summed(struct pbft_store *st, u32 page, struct pbft_tree_node *out);
 
 #endif /* PBFT_STORE_SUMS_H */

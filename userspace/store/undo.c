@@ -9,7 +9,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "format.h"
+#include "store.h"
 
 /*
  * Maximum size of a chunk of undo records, chosen to fit one LMDB page. Larger chunks would need
@@ -140,7 +140,6 @@ static int write_chunk(struct pbft_store *st, const u8 *recs, size_t len)
 int pbft_undo_flush(struct pbft_store *st)
 {
 	struct buf *u = &st->undo.pending;
-	const bool splits = pbft_store_excludes_older(st, PBFT_SINCE_SPLIT_UNDO);
 	size_t at = 0, from = 0, len;
 	int err = 0;
 
@@ -148,11 +147,11 @@ int pbft_undo_flush(struct pbft_store *st)
 		len = pbft_undo_rec_len(u->data + at);
 		/* Only a record that fits no chunk is split, and never in its header. */
 		if (at > from &&
-		    at - from + (splits && len > CHUNK ? sizeof(struct pbft_undo_rec) : len) > CHUNK) {
+		    at - from + (len > CHUNK ? sizeof(struct pbft_undo_rec) : len) > CHUNK) {
 			err = write_chunk(st, u->data + from, at - from);
 			from = at;
 		}
-		for (; !err && splits && at + len - from > CHUNK; from += CHUNK)
+		for (; !err && at + len - from > CHUNK; from += CHUNK)
 			err = write_chunk(st, u->data + from, CHUNK);
 	}
 	if (!err && at > from)

@@ -19,11 +19,11 @@ struct write {
 
 /*
  * An event never changes, so the index can keep the digest of a large one until it is purged. The
- * length tells it from a struct pbft_leaf. Other writers leave it out, and other readers ignore it.
+ * length tells it from the 36 bytes that state format 1 has left. Other writers leave it out.
  */
 static bool keeps_digest(const struct write *w, const MDB_val *value)
 {
-	return w->st->summed && value->mv_size >= KEPT_DIGEST_MIN &&
+	return value->mv_size >= KEPT_DIGEST_MIN &&
 	       pbft_is_in_sequence(w->st->paging, w->key->mv_data, w->key->mv_size);
 }
 
@@ -63,26 +63,20 @@ static int update_sum(struct write *w)
 	return err;
 }
 
-/*
- * Update the record's entry (leaf) in the page index. Overwriting a value changes the leaf only in
- * state format 1, where a key's leaf holds the digest of its value.
- */
+/* Update the record's entry (leaf) in the page index. Overwriting a value rarely changes it. */
 static int update_leaf(const struct write *w)
 {
-	const size_t len = w->table != PBFT_TABLE_KV ? 0 :
-			   w->new && keeps_digest(w, w->new) ? sizeof(w->vhash) : pbft_leaf_len(w->st);
+	const size_t len = w->table == PBFT_TABLE_KV && w->new && keeps_digest(w, w->new) ?
+			   sizeof(w->vhash) : 0;
 	struct pbft_store *st = w->st;
 	struct pbft_leaf_key lk;
-	struct pbft_leaf leaf;
 
 	if (w->table == PBFT_TABLE_REPLY || (w->old && w->new && !len))
 		return 0;
 	pbft_leaf_key(&lk, w->page, w->key->mv_data, w->key->mv_size);
 	if (!w->new)
 		return pbft_store_del(st, st->leaf, lk.b, lk.len);
-	memcpy(leaf.vhash, w->vhash.b, sizeof(leaf.vhash));
-	leaf.vlen = cpu_to_le32(w->new->mv_size);
-	return pbft_store_put(st, st->leaf, lk.b, lk.len, &leaf, len);
+	return pbft_store_put(st, st->leaf, lk.b, lk.len, &w->vhash, len);
 }
 
 /*

@@ -30,7 +30,7 @@ struct pbft_store_opts db_options(const struct fuzz_db *db, bool check, bool rea
 	return (struct pbft_store_opts){
 		.dir = db->dir, .cluster = 0x77, .epoch = 1, .self = 0,
 		.sync = PBFT_SYNC_ALWAYS, .map_size = DB_MAP_SIZE,
-		.check = check, .read_only = read_only, .summed = db->summed,
+		.check = check, .read_only = read_only,
 	};
 }
 
@@ -113,7 +113,7 @@ int db_apply_usual(struct pbft_store *st, u64 seq)
 {
 	static const u8 value[6000] = { 1, 2, 3 };
 	static u8 op[6100];
-	const u64 key = st->summed ? seq % 5 : seq;	/* only overwritten pages travel as changes */
+	const u64 key = seq % 5;	/* only overwritten pages travel as changes */
 	int len = pbft_kv_put(op, sizeof(op), &key, 1 + seq % 3, value,
 			      seq % 17 ? seq % 6 : sizeof(value));
 	struct pbft_store_req req = {

@@ -18,7 +18,6 @@ struct fuzz_db {
 	char dir[64];		/* below TMPDIR; removed at exit */
 	u8 *bytes;		/* original content of data.mdb */
 	size_t len;
-	bool summed;		/* db_make() creates a database of state format 2 */
 };
 
 /* Create an empty temporary directory for a database. */

@@ -13,7 +13,7 @@
 #define KEYS	8
 #define PAGE	5
 
-static struct fuzz_db source_db = { .summed = true }, sink_db = { .summed = true };
+static struct fuzz_db source_db, sink_db;
 static u32 keys[KEYS];
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)

@@ -60,7 +60,6 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	fuzz_check(!pbft_apply_open(&st, &opts, err, sizeof(err)), "%s", err);
 	st->apply->execute_vote = pbft_vote_execute;
 	fill();
-	fuzz_check(!pbft_store_enable_version(st, PBFT_CLUSTER_VERSION_MAX), "%s", st->err);
 	apply(DB_CLIENT + 2, 1, "", 1);
 	fuzz_check(!pbft_store_root(st, &root), "%s", st->err);
 	return 0;

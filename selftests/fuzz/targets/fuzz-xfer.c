@@ -39,29 +39,23 @@ struct run {
 	u32 installed;
 };
 
-/* One of each for state format 1, and one for format 2, whose pages travel as changes. */
-static struct fuzz_db behind[2], ahead[2];
+static struct fuzz_db behind, ahead;
 static struct datagram fetcher_queue[QUEUE], server_queue[QUEUE];
 /* The store to fetch from. It stays open across inputs, because transfers only read it. */
-static struct pbft_store *source[2];
-static struct pbft_digest source_root[2];
+static struct pbft_store *source;
+static struct pbft_digest source_root;
 
 static void close_source(void)
 {
-	pbft_store_close(source[0]);
-	pbft_store_close(source[1]);
+	pbft_store_close(source);
 }
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
-	for (u32 i = 0; i < 2; i++) {
-		behind[i].summed = i;
-		ahead[i].summed = i;
-		db_make(&behind[i], BEHIND);
-		db_make(&ahead[i], AHEAD);
-		source[i] = db_open(&ahead[i]);
-		fuzz_check(!pbft_store_checkpoint(source[i], &source_root[i]), "%s", source[i]->err);
-	}
+	db_make(&behind, BEHIND);
+	db_make(&ahead, AHEAD);
+	source = db_open(&ahead);
+	fuzz_check(!pbft_store_checkpoint(source, &source_root), "%s", source->err);
 	atexit(close_source);
 	return 0;
 }
@@ -266,14 +260,14 @@ static void side_start(struct side *s, struct pbft_store *st, struct datagram *q
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 {
 	struct run r = { .in = { data, size }, .now = 1000 * MS };
-	const u8 choice = fuzz_u8(&r.in), summed = choice >> 1 & 1;
+	const u8 choice = fuzz_u8(&r.in);
 	u32 mtu = choice & 1 ? 512 : MTU, i;
 
 	the_run = &r;
-	side_start(&r.fetcher, db_open(&behind[summed]), fetcher_queue, mtu);
-	side_start(&r.server, source[summed], server_queue, mtu);
-	r.root = source_root[summed];
-	r.head = source[summed]->head;
+	side_start(&r.fetcher, db_open(&behind), fetcher_queue, mtu);
+	side_start(&r.server, source, server_queue, mtu);
+	r.root = source_root;
+	r.head = source->head;
 	fetch(&r);
 	for (i = 0; i < 256 && r.in.left; i++)
 		call(&r, fuzz_u8(&r.in));

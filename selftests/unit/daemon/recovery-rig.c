@@ -216,7 +216,7 @@ void entry(MDB_dbi dbi, u32 skip, u32 more, MDB_val *k, MDB_val *v)
 	do {
 		if (mdb_cursor_get(cur, k, v, MDB_NEXT))
 			bail("no such entry");
-	} while ((v->mv_size <= more && !(test_summed && dbi == me->leaf)) || skip-- > 0);
+	} while ((v->mv_size <= more && dbi != me->leaf) || skip-- > 0);
 	mdb_cursor_close(cur);
 }
 

@@ -76,7 +76,7 @@ static void test_mvcc_work(void)
 	struct pbft_slice result;
 	size_t page;
 
-	rq_open("mvcc", 3);
+	rq_open("mvcc");
 	fill(0, 1000);
 	ok(rq_reads(requests(COMPARE, 1)), "a READ compares a thousand values");
 	ok(!rq_reads(requests(COMPARE, 56)) && rq_store->apply->read_records < 10000,
@@ -117,7 +117,7 @@ static void test_mvcc_work(void)
 
 static void test_mvcc_memory(void)
 {
-	rq_open("mvcc", 3);
+	rq_open("mvcc");
 	for (u32 size = 7000; size < PBFT_KV_VALUE_MAX; size *= 8) {
 		u64 bytes;
 
@@ -128,10 +128,6 @@ static void test_mvcc_memory(void)
 	fake_now = 1;
 	rq_call(HOSTILE, requests(PUT_AGAIN, 64));
 	ok(rq_cost > 10000, "a request's cost includes the later commit of what it has written");
-	rq_open("mvcc", 2);
-	rq_call(HOSTILE, rq_put("k", 7000));
-	ok(growth(rq_packed(requests(PUT_AGAIN, 64), 47)) > 3008 * 7000,
-	   "before version 3, all of them execute");
 }
 
 /* Compact all history, without the grace period that only ticks would end. */
@@ -152,7 +148,7 @@ static void test_mvcc_cleanup(void)
 	const struct pbft_service_ops *mvcc;
 	u64 used;
 
-	rq_open("mvcc", 3);
+	rq_open("mvcc");
 	while (rq_store->used < PBFT_CLEANUP_BYTES + 8 * MIB)
 		rq_call(OTHER, rq_put("k", 56000));
 	mvcc = rq_store->service;
@@ -192,7 +188,7 @@ static void test_upload(void)
 {
 	struct pbft_slice both;
 
-	rq_open("mvcc", 3);
+	rq_open("mvcc");
 	fill(0, 1000);
 	rq_call(HOSTILE, piece(0));
 	rq_add(HOSTILE, requests(COMPARE, 64));
@@ -220,14 +216,13 @@ static bool is_busy(u32 client, struct pbft_slice op)
 	return rq_contains(rq_call(client, op), PBFT_BUSY_TEXT);
 }
 
-static void test_redis(u32 version)
+static void test_redis(void)
 {
-	rq_open("redis", version);
+	rq_open("redis");
 	rq_call(OTHER, redis("rpush l a a a a a a a a", 500));
 	ok(!is_busy(OTHER, rq_packed(redis("lrange l 0 599", 1), 64)), "a long pipeline executes");
-	ok(is_busy(HOSTILE, rq_packed(redis("lpos l b", 1), 64)) == (version == 3) &&
-	   (work() < 3 * PBFT_REQUEST_WORK / 2) == (version == 3),
-	   "version %u: packed searches have one budget only from version 3 on", version);
+	ok(is_busy(HOSTILE, rq_packed(redis("lpos l b", 1), 64)) &&
+	   work() < 3 * PBFT_REQUEST_WORK / 2, "packed searches have one budget");
 	rq_add(HOSTILE, rq_packed(redis("lpos l b", 1), 64));
 	ok(!is_busy(HOSTILE, redis("lpos l b", 1)), "the next request has a budget of its own");
 	rq_call(OTHER, redis("set ~200 1", 1));
@@ -242,7 +237,7 @@ static void test_redis_guarantees(void)
 	struct pbft_slice result, both;
 	char command[32];
 
-	rq_open("redis", 3);
+	rq_open("redis");
 	for (u32 i = 0; i < 10; i++) {
 		snprintf(command, sizeof(command), "set ~%u 1", 200 + i);
 		rq_call(OTHER, redis(command, 1));
@@ -272,7 +267,7 @@ static void add_rewrites(u32 key)
 
 static void test_batch_memory(void)
 {
-	rq_open("redis", 3);
+	rq_open("redis");
 	add_rewrites(HOSTILE);
 	ok(rq_contains(rq_run(), PBFT_BUSY_TEXT), "a key's packed operations have a bound in bytes");
 	add_rewrites(HOSTILE);
@@ -312,7 +307,7 @@ static void test_shared_memory(void)
 	u64 used;
 
 	rq_time = 1000000;
-	rq_open("redis", 3);
+	rq_open("redis");
 	for (u32 i = 0; i < PBFT_BATCH_MAX - 2; i++)
 		rq_add(pbft_subclient(HOSTILE, i / 8), rq_echo(1));
 	add_strings(HOSTILE);
@@ -338,8 +333,7 @@ int main(void)
 	test_mvcc_memory();
 	test_mvcc_cleanup();
 	test_upload();
-	test_redis(2);
-	test_redis(3);
+	test_redis();
 	test_redis_guarantees();
 	test_batch_memory();
 	test_shared_memory();

@@ -271,17 +271,17 @@ static void test_bind(void)
 	ok(executed == first + 1, "that drops the calls of the earlier binding");
 }
 
-static void run(bool summed)
+int main(void)
 {
-	diag("state format %d", 1 + summed);
-	test_summed = summed;
-	st = test_store(summed ? "summed" : "plain", 0);
-	twin = test_store(summed ? "summed-twin" : "plain-twin", 0);
+	alarm(600);
+	backend.ops = &ops;
+	test_begin();
+	st = test_store("db", 0);
+	twin = test_store("twin", 0);
 	st->opts.background = true;
 	app = pbft_app_create(st, 0);
 	if (!app || pbft_app_bind(app, &backend))
 		abort();
-	delivered = 0;
 	own_flushes = 0;
 	test_full_cache();
 	test_commit_when_idle();
@@ -294,14 +294,5 @@ static void run(bool summed)
 	pbft_app_destroy(app);
 	pbft_store_close(st);
 	pbft_store_close(twin);
-}
-
-int main(void)
-{
-	alarm(600);
-	backend.ops = &ops;
-	test_begin();
-	run(false);
-	run(true);
 	return done_testing();
 }

@@ -40,13 +40,6 @@ static u8 execute(u32 client, const void *op, u32 len)
 	return request(client, st->head.seq + 1, op, len);
 }
 
-static void offer(u32 client)
-{
-	const struct pbft_voter_op op = { PBFT_CLUSTER_VERSION_MAGIC, cpu_to_le64(1) };
-
-	execute(client, &op, sizeof(op));
-}
-
 static bool may_pack(u32 client)
 {
 	return execute(client, PBFT_PACKING_QUERY, sizeof(PBFT_PACKING_QUERY) - 1) == PBFT_ST_OK &&
@@ -114,25 +107,11 @@ static u8 ready_needs(int version)
 
 static void enabling(void)
 {
-	ok(!ready_needs(-1), "at first, a machine of any release may become a voter");
-	begin(0);
-	add(pbft_kv_put(next_op(), 64, "early", 5, "", 0));
-	ok(!may_pack(CLIENT) && st->apply->wants_cluster_version,
-	   "a new cluster refuses packing, and notes that a client wants it");
-	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR && res.bytes.len == 1 &&
-	   res.bytes.data[0] == PBFT_KV_INVALID && !has_key("early"),
-	   "before packing is enabled, a packed operation goes to the service unchanged");
-	offer(pbft_limit_id(1, 0));
-	offer(pbft_limit_id(1, 1));
-	offer(pbft_limit_id(1, 1));
-	offer(pbft_limit_id(2, 2));
-	offer(CLIENT);
-	ok(!may_pack(CLIENT),
-	   "version offers of two voters, of another epoch and of a client enable nothing");
-	offer(pbft_limit_id(1, 2));
-	ok(may_pack(CLIENT), "version offers of a quorum enable packing");
-	ok(ready_needs(-1) == 1 && ready_needs(0) == 1 && !ready_needs(1),
-	   "a machine without the cluster version can no longer become a voter");
+	ok(may_pack(CLIENT), "a new cluster allows packing");
+	ok(ready_needs(-1) == PBFT_CLUSTER_VERSION_MAX &&
+	   ready_needs(PBFT_CLUSTER_VERSION_MAX - 1) == PBFT_CLUSTER_VERSION_MAX &&
+	   !ready_needs(PBFT_CLUSTER_VERSION_MAX),
+	   "a machine without the cluster version cannot become a voter");
 	ok(!may_pack(0x40000000) && !may_pack(0x3fffffff),
 	   "packing is refused for client ids that cannot have deferred results");
 }

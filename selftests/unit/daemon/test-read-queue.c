@@ -105,7 +105,7 @@ static void send_one(struct load *l, u32 key)
 static void start(struct load *all)
 {
 	loads = all;
-	rq_open("kv", 3);
+	rq_open("kv");
 	rq_store->service = &service;
 	app = pbft_app_create(rq_store, 0);
 	rq_must(pbft_app_bind(app, &backend));

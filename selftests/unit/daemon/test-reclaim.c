@@ -162,7 +162,7 @@ static void begin_case(const char *name, enum pbft_sync sync)
 
 	snprintf(dir, sizeof(dir), "%s-%d", test_path(name), sync);
 	opts = (struct pbft_store_opts){
-		.dir = dir, .cluster = TEST_CLUSTER, .epoch = 1, .summed = true, .sync = sync,
+		.dir = dir, .cluster = TEST_CLUSTER, .epoch = 1, .sync = sync,
 	};
 	diag("%s%s", name, sync == PBFT_SYNC_ALWAYS ? ", with --sync always" : "");
 	interval = INTERVAL;

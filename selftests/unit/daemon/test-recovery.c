@@ -54,8 +54,6 @@ static void test_flips(void)
 	} flips[] = {
 		{ "a value", 0, 0 },
 		{ "the end of a value", 0, -1 },
-		{ "the digest of a value", 1, 3 },
-		{ "the length of a value", 1, 32 },
 		{ "a session's number", 2, 0 },
 		{ "a session's next request number", 2, 8 },
 		{ "a reply's number", 3, 0 },
@@ -67,8 +65,6 @@ static void test_flips(void)
 	u32 i;
 
 	for (i = 0; i < ARRAY_SIZE(flips); i++) {
-		if (test_summed && flips[i].dbi == 1)
-			continue;	/* state format 2 stores no digests of values */
 		begin(flips[i].what);
 		flip_value(((MDB_dbi[]){ me->kv, me->leaf, me->session, me->reply,
 					 me->tree_db })[flips[i].dbi],
@@ -161,7 +157,7 @@ static void go_on(void)
 	u32 i;
 
 	for (i = 0; i < 60; i++) {
-		entry(me->kv, 3 * i, 0, &k, &v);
+		entry(me->kv, 2 * i + 1, 0, &k, &v);
 		memcpy(key, k.mv_data, k.mv_size);
 		k.mv_data = key;
 		key[0] ^= i % 7 ? 0 : 1;
@@ -307,16 +303,9 @@ int main(void)
 	test_flips();
 	test_keys();
 	test_many();
-	/*
-	 * These tests overwrite values that are already damaged. With homomorphic page hashes
-	 * (test_summed), only a state transfer can then repair the database, which test-summed.c
-	 * covers.
-	 */
-	if (!test_summed) {
-		test_moving();
-		test_restart();
-		test_overwritten();
-	}
+	test_moving();
+	test_restart();
+	test_overwritten();
 	test_peers();
 	return done_testing();
 }

@@ -13,12 +13,12 @@
 #define LIMIT	(16u << 20)
 #define KEY_MAX	(PBFT_RESULTS_TOTAL_MIN / 2)
 
-static void open_store(const char *service, u32 version)
+static void open_store(const char *service)
 {
 	const u64 limit[sizeof(struct pbft_limit) / sizeof(u64)] = { LIMIT };
 
 	rq_time = 0;
-	rq_open(service, version);
+	rq_open(service);
 	rq_must(pbft_state_put_numbers(rq_store, PBFT_SESSION_LIMIT, 0, limit, ARRAY_SIZE(limit)));
 }
 
@@ -69,7 +69,7 @@ static struct pbft_slice fetch(u32 client, u8 index)
 
 static void test_bounds(void)
 {
-	open_store("kv", 3);
+	open_store("kv");
 	rq_call(OTHER, rq_echo(LARGE));
 	for (u32 i = 0; i < 4; i++) {
 		rq_call(pbft_subclient(HOSTILE, i), rq_packed(rq_echo(LARGE), 64));
@@ -93,7 +93,7 @@ static void test_order(void)
 	const u32 idle = pbft_subclient(OTHER, 1);
 	bool complete = true;
 
-	open_store("kv", 3);
+	open_store("kv");
 	rq_call(idle, rq_echo(LARGE));
 	rq_time += 120 * NSEC_PER_SEC;
 	rq_call(OTHER, rq_packed(rq_echo(LARGE), 64));
@@ -108,7 +108,7 @@ static void test_order(void)
 
 static void test_many_clients(void)
 {
-	open_store("kv", 3);
+	open_store("kv");
 	for (u32 i = 0; i < PBFT_HOLDERS_MAX + 2; i++) {
 		rq_time += 60 * NSEC_PER_SEC;
 		rq_call(1000 + i, rq_echo(PBFT_RESULT_SMALL));
@@ -120,7 +120,7 @@ static void test_many_clients(void)
 
 static void test_limit(const char *service)
 {
-	open_store(service, 3);
+	open_store(service);
 	fill_window(HOSTILE);
 	rq_store->used = LIMIT - LIMIT / PBFT_RESULTS_SHARE - 1500;
 	ok(rq_call(OTHER, rq_put("a", 1000)).len == 1, "%s: results take only their share", service);
@@ -130,11 +130,12 @@ static void test_limit(const char *service)
 
 static void test_upgrade(void)
 {
-	open_store("kv", 2);
+	open_store("kv");
+	rq_must(pbft_store_enable_version(rq_store, 0));
 	for (u32 i = 0; i < 3; i++)
 		fill_window(pbft_subclient(HOSTILE, i));
 	ok(stored() == 3 * 64 * (LARGE + 1), "before version 3, nothing is dropped");
-	rq_must(pbft_store_enable_version(rq_store, 3));
+	rq_must(pbft_store_enable_version(rq_store, PBFT_CLUSTER_VERSION_MAX));
 	for (u32 i = 0; i < 3; i++)
 		rq_call(pbft_subclient(HOSTILE, i), rq_echo(LARGE));
 	ok(is_counted(), "older results count once their client stores another");
@@ -145,7 +146,7 @@ static struct pbft_digest digest_after(bool disturbed)
 {
 	struct pbft_digest root;
 
-	open_store("kv", 3);
+	open_store("kv");
 	for (u32 i = 0; i < 4; i++) {
 		if (disturbed && i == 2) {
 			rq_tentative = true;

@@ -47,8 +47,6 @@ int main(void)
 	test_begin();
 	st = test_store("db", 0);
 	st->opts.voters = &voters;
-	if (pbft_store_enable_version(st, PBFT_SINCE_PROPOSED_TIME))
-		abort();
 	time_of(NOW);
 	ok(time_of(1) > NOW, "a proposer alone cannot set the time back");
 	time_of(NOW + YEAR);
@@ -60,11 +58,7 @@ int main(void)
 	ok(time_of(1) == NOW, "but not below a correct voter's clock");
 	vote(0, U64_MAX);
 	ok(time_of(NOW + 1000) == NOW + 1000, "a Byzantine voter cannot hold the time ahead");
-	ok(time_of(0) > NOW + YEAR && time_of(NOW + YEAR - 1000) > NOW + YEAR,
-	   "version 4 keeps its results for the time zero, and in the last minute");
-	if (pbft_store_enable_version(st, PBFT_SINCE_STEADY_TIME))
-		abort();
-	ok(time_of(0) == NOW + 5, "in version 5, proposing zero does not select the agreed time");
+	ok(time_of(0) == NOW + 5, "proposing zero does not select the agreed time");
 	ok(time_of(NOW + YEAR - 1000) == NOW + YEAR - 1000, "nor does the time jump in the last minute");
 	time_of(NOW + 2 * YEAR);
 	ok(time_of(1) > NOW + 2 * YEAR, "the votes lapse when the agreed time moves on");

@@ -166,7 +166,7 @@ static u64 run(const char *service, u32 variant, long seed)
 
 	srand48(seed);
 	redis = !strcmp(service, "redis");
-	rq_open(service, 3);
+	rq_open(service);
 	test_set_rules(rq_store, RULES);
 	fill(variant);
 	before = hash_protected();

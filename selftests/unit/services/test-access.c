@@ -46,7 +46,7 @@ static struct pbft_slice change(const char *steps)
 
 static void open_with_rules(const char *service)
 {
-	rq_open(service, 3);
+	rq_open(service);
 	test_set_rules(rq_store, RULES);
 }
 

@@ -105,20 +105,19 @@ static bool find_neighbours(char old[16], char recent[16])
 	return false;
 }
 
-/* In state format 2, the check reads only the changed keys of a page whose hash is stored. */
+/* The check reads only the changed keys of a page whose hash is stored. */
 static void test_single_keys(void)
 {
 	char old[16], recent[16], err[PBFT_ERR_MAX];
 
-	test_summed = true;
 	ok(find_neighbours(old, recent), "%s and %s share a page", old, recent);
 	power_cut("intact", KEYS, LARGE, NULL);
-	ok(!check_recent("intact", err), "format 2: an intact database passes: %s", err);
+	ok(!check_recent("intact", err), "an intact database passes: %s", err);
 	power_cut("recent", KEYS, LARGE, recent);
-	ok(check_recent("recent", err) == -EIO, "format 2: a damaged new key is found: %s", err);
+	ok(check_recent("recent", err) == -EIO, "a damaged new key is found: %s", err);
 	power_cut("old", KEYS, LARGE, old);
 	ok(!check_recent("old", err) && check("old", 0, err) == -EIO,
-	   "format 2: the old keys of a changed page are read only by a full check");
+	   "the old keys of a changed page are read only by a full check");
 }
 
 int main(void)

@@ -58,7 +58,7 @@ static int open_as(struct pbft_store **st, const char *name, enum pbft_sync sync
 {
 	struct pbft_store_opts opts = {
 		.dir = test_path(name), .cluster = TEST_CLUSTER, .epoch = 1,
-		.summed = test_summed, .sync = sync, .check = check, .map_size = 1u << 30,
+		.sync = sync, .check = check, .map_size = 1u << 30,
 		.read_only = read_only,
 	};
 
@@ -496,7 +496,6 @@ static void test_numbers(void)
 static void test_full(void)
 {
 	struct pbft_store_opts opts = {
-		.summed = test_summed,
 		.cluster = TEST_CLUSTER, .epoch = 1, .sync = PBFT_SYNC_ALWAYS,
 		.space = 1 << 20,
 	};

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tests state format 2, in which a page's digest comes from a homomorphic sum of its entries: the
- * digest, the stored sums, the migration from format 1, and state transfer.
+ * Tests the homomorphic sum of a page's entries: the digest, the stored sums, and state transfer.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -10,9 +9,7 @@
 #include "../tap.h"
 #include "../xfer-net.h"
 #include "store/cache.h"
-#include "store/format.h"
 #include "store/verify/scrub.h"
-#include "store/state_record.h"
 
 /* Number of keys that all hash to page PAGE, as a malicious client's might. */
 #define N_COLLIDING	3000
@@ -38,12 +35,6 @@ static void must(struct pbft_store *st, int err)
 		return;
 	printf("Bail out! %s\n", st->err);
 	exit(1);
-}
-
-static struct pbft_store *store(const char *name, bool summed)
-{
-	test_summed = summed;
-	return test_store(name, 0);
 }
 
 static void put(struct pbft_store *st, u32 i, u32 version)
@@ -78,14 +69,14 @@ static bool same(struct pbft_digest a, struct pbft_digest b)
 static struct pbft_store *reopen(struct pbft_store *st, const char *name)
 {
 	pbft_store_close(st);
-	return store(name, false);
+	return test_store(name, 0);
 }
 
 /* Check a page's digest against bytes that an independent implementation has computed. */
 static void test_vector(void)
 {
 	static const u8 want[] = { 0xf2, 0x4a, 0x8a, 0xc7, 0xc4, 0x5d, 0x4e, 0x6b };
-	struct pbft_store *st = store("vector", true);
+	struct pbft_store *st = test_store("vector", 0);
 	const u32 page = pbft_tree_page_of(PBFT_PAGING_HASHED, PBFT_SPACE_KV, "key", 3);
 
 	must(st, pbft_wcache_put(st, PBFT_TABLE_KV, "key", 3, "value", 5));
@@ -98,7 +89,7 @@ static void test_vector(void)
 static void test_cost(void)
 {
 	static const u8 sum_key[] = { 0, 0, 0, PAGE }, wrong_sum[2064] = { 1 };
-	struct pbft_store *st = store("crowd", true), *other = store("other", true);
+	struct pbft_store *st = test_store("crowd", 0), *other = test_store("other", 0);
 	struct pbft_digest root;
 
 	put_all(st, 1);
@@ -125,7 +116,7 @@ static void test_cost(void)
 	must(st, pbft_store_commit(st));
 	expansions = 0;
 	st = reopen(st, "crowd");
-	ok(st->summed && same(checkpoint(st), other->tree.root.digest) && expansions < 10,
+	ok(same(checkpoint(st), other->tree.root.digest) && expansions < 10,
 	   "a restart between two checkpoints takes the sums from the database");
 
 	for (u32 version = 10; version < 35; version++) {
@@ -164,7 +155,7 @@ static size_t sum_records(struct pbft_store *st)
 static void test_first_sum(void)
 {
 	static const u8 large[10000];
-	struct pbft_store *st = store("first", true);
+	struct pbft_store *st = test_store("first", 0);
 	size_t before;
 
 	put_all(st, 1);
@@ -186,78 +177,15 @@ static void test_first_sum(void)
 	pbft_store_close(st);
 }
 
-static void decide(struct pbft_store *st)
-{
-	const u64 version = PBFT_SINCE_SUMMED;
-
-	must(st, pbft_state_put_numbers(st, PBFT_SESSION_CLUSTER_VERSION, 0, &version, 1));
-}
-
-static void test_migration(void)
-{
-	struct pbft_store *ready = store("ready", false), *late = store("late", false);
-	struct pbft_store *fresh = store("fresh", true), *behind = store("behind", false);
-	struct pbft_store *all[] = { ready, late, fresh, behind };
-	struct pbft_digest root;
-
-	for (u32 i = 0; i < ARRAY_SIZE(all); i++) {
-		put_all(all[i], 1);
-		checkpoint(all[i]);
-	}
-	ok(pbft_format_prepare(ready, U64_MAX / 2) == 1, "a replica prepares the migration");
-	for (u32 i = 0; i < 3; i++)
-		put(all[i], 1, 2);
-	checkpoint(fresh);
-	ok(same(checkpoint(ready), checkpoint(late)),
-	   "preparing the migration does not change the digest");
-	for (u32 i = 0; i < 3; i++)
-		decide(all[i]);
-	expansions = 0;
-	root = checkpoint(ready);
-	ok(ready->summed && !expansions,
-	   "a prepared replica switches to format 2 without hashing any entry");
-	must(late, pbft_store_commit(late));
-	late = reopen(late, "late");
-	ok(same(root, checkpoint(late)), "a replica that restarts unprepared gets the same digest");
-	ok(same(root, checkpoint(fresh)),
-	   "a replica that began with format 2 gets the same digest as a migrated one");
-	put(ready, 2, 2);
-	checkpoint(ready);
-	ok(!pbft_store_verify(ready) && !pbft_store_verify(late) && late->n_snapshots == 2 &&
-	   !late->snapshots[0]->view.summed, "the checkpoints from before stay readable");
-
-	network(ready, behind);
-	ok(fetch(ready, behind, 60000 * MS) && behind->summed && same_state(ready, behind),
-	   "a replica that has missed the switch fetches the new format");
-	ok(pbft_xfer_stats(peers[0].x)->bytes < N_COLLIDING * 112 / 2,
-	   "fetching the new format does not transfer the values again");
-	network_end();
-	behind = reopen(behind, "behind");
-	ok(behind->summed && same_state(ready, behind), "the fetched format survives a restart");
-	pbft_store_close(late);
-
-	late = store("old", false);
-	put_all(late, 1);
-	checkpoint(late);
-	network(late, fresh);
-	ok(fetch(late, fresh, 60000 * MS) && !fresh->summed && same_state(late, fresh),
-	   "a replica that wrongly began with format 2 fetches format 1");
-	network_end();
-	pbft_store_close(late);
-	pbft_store_close(ready);
-	pbft_store_close(fresh);
-	pbft_store_close(behind);
-}
-
 static void test_transfer(void)
 {
-	struct pbft_store *src = store("source", true), *st = store("sink", true);
+	struct pbft_store *src = test_store("source", 0), *st = test_store("sink", 0);
 	u64 detected = 0;
 
 	put_all(src, 1);
 	checkpoint(src);
 	network(src, st);
-	ok(fetch(src, st, 60000 * MS) && same_state(src, st), "a state of format 2 is fetched");
+	ok(fetch(src, st, 60000 * MS) && same_state(src, st), "a state is fetched");
 
 	put(src, 100, 2);
 	must(src, pbft_wcache_del(src, PBFT_TABLE_KV, &colliding[2000], 4));
@@ -283,10 +211,10 @@ static void test_transfer(void)
 		serve_no_changes();
 		peer_fault[bad] |= FALSE_PAGE;
 		ok(fetch(src, st, 60000 * MS) && same_state(src, st),
-		   "a format 2 state is fetched although peer %u is Byzantine", bad);
+		   "a state is fetched although peer %u is Byzantine", bad);
 		detected += pbft_xfer_stats(peers[0].x)->bad;
 	}
-	ok(detected, "a false page of format 2 is detected");
+	ok(detected, "a false page is detected");
 
 	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &colliding[9], 4, "x", 1));
 	put(st, 9, 9);
@@ -312,7 +240,6 @@ int main(void)
 	test_vector();
 	test_cost();
 	test_first_sum();
-	test_migration();
 	test_transfer();
 	return done_testing();
 }

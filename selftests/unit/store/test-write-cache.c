@@ -76,18 +76,15 @@ static bool reads_right(struct pbft_store *st, u32 from, bool backwards)
  * match those of a second store, which gets the same writes but takes its checkpoints
  * synchronously.
  */
-static void test_random(const char *name, bool summed)
+static void test_random(void)
 {
 	struct pbft_store *st, *twin;
 	struct pbft_digest want, root;
 	u32 wrong = 0, differ = 0, beside = 0;
 	struct pbft_log_head head;
-	char twin_name[32];
 
-	test_summed = summed;
-	snprintf(twin_name, sizeof(twin_name), "%s twin", name);
-	st = test_store(name, 0);
-	twin = test_store(twin_name, 0);
+	st = test_store("random", 0);
+	twin = test_store("twin", 0);
 	st->opts.background = true;
 	memset(model, 0, sizeof(model));
 	for (u32 round = 0; round < 30; round++) {
@@ -122,12 +119,12 @@ static void test_random(const char *name, bool summed)
 		pbft_store_discard(st, round);
 		pbft_store_discard(twin, round);
 	}
-	ok(!wrong, "%s: lookups and scans see every write", name);
+	ok(!wrong, "lookups and scans see every write");
 	ok(beside > 20, "most rounds of reads and writes overlap a background checkpoint");
 	ok(!differ, "each background checkpoint has the digest and snapshot of its own batch");
 	set(st, 0, 1 + model[0]);
 	pbft_store_close(st);
-	st = test_store(name, 0);
+	st = test_store("random", 0);
 	ok(st->head.seq == 30 && pbft_store_snapshot(st, 30, &want) && reads_right(st, 0, false) &&
 	   !pbft_store_verify(st), "a restart finds the last checkpoint, and nothing after it");
 	pbft_store_close(st);
@@ -361,8 +358,7 @@ int main(int argc, char **argv)
 	srandom(seed);
 	for (u32 i = 0; i < sizeof(bytes); i++)
 		bytes[i] = random();
-	test_random("format 1", false);
-	test_random("format 2", true);
+	test_random();
 	test_signal();
 	test_trim();
 	test_unsorted();

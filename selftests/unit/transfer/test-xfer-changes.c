@@ -395,7 +395,6 @@ static void test_rounds(void)
 int main(void)
 {
 	test_begin();
-	test_summed = true;
 	src = test_store("src", 0);
 	st = test_store("sink", 1);
 	test_fill_large(src, 0, KEYS, SIZE, 1);

@@ -161,7 +161,7 @@ static void test_behind(struct pbft_store *src)
 			;
 		done = kinds[i].damage(st);
 		/* The writes have hashed these pages already, which would keep their digests right. */
-		for (u32 page = 0; st->summed && page < PBFT_TREE_SPACE_PAGES; page++)
+		for (u32 page = 0; page < PBFT_TREE_SPACE_PAGES; page++)
 			pbft_sums_invalidate(st, page);
 		done = done && !pbft_store_commit(st);
 		network(src, st);

@@ -269,7 +269,6 @@ int main(int argc, char **argv)
 	test_begin();
 	diag("seed %u", seed);
 	srandom(seed);
-	test_summed = true;
 	src = test_store("src", 0);
 	st = test_store("lagging", 1);
 	fill(src, KEYS, 1);

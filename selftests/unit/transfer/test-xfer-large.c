@@ -281,7 +281,7 @@ static void test_large_repair(struct pbft_store *src)
 	pbft_scratch_free(copy, want->size);
 }
 
-static void test_large_page(u32 format, u32 megabytes)
+static void test_large_page(u32 megabytes)
 {
 	const u32 count = megabytes * MB;
 	const struct pbft_xfer_stats *stats;
@@ -289,9 +289,8 @@ static void test_large_page(u32 format, u32 megabytes)
 	size_t grown;
 	u64 size, had;
 
-	test_summed = format == 2;
-	src = test_store(format == 2 ? "page-2" : "page-1", 0);
-	sink = test_store(format == 2 ? "page-sink-2" : "page-sink-1", 1);
+	src = test_store("page", 0);
+	sink = test_store("page-sink", 1);
 	src->limit = U64_MAX;
 	fill_page(src, count, 1, VALUE, 1);
 	fill_page(src, count, 200, VALUE - 1, 2);
@@ -301,8 +300,7 @@ static void test_large_page(u32 format, u32 megabytes)
 	stats = pbft_xfer_stats(peers[0].x);
 	grown = fetch_page(src, src->snapshots[0]);
 	ok(size > (u64)megabytes * 1000000 && same_state(src, sink),
-	   "format %u: a page of %llu MB is fetched: %s", format,
-	   (unsigned long long)size >> 20, sink->err);
+	   "a page of %llu MB is fetched: %s", (unsigned long long)size >> 20, sink->err);
 	ok(grown < 16, "all four daemons together need %zu MB of memory for that", grown);
 	ok(stats->installed == 2 && stats->bytes < size + size / 10,
 	   "it is sent once, although a newer checkpoint is waiting");
@@ -336,7 +334,6 @@ int main(void)
 	test_interruption(src);
 	test_corrupt_page(src);
 	pbft_store_close(src);
-	test_large_page(1, megabytes);
-	test_large_page(2, megabytes);
+	test_large_page(megabytes);
 	return done_testing();
 }

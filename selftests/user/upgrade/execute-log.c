@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * execute-log DIRECTORY SERVICE STATE-FORMAT: executes the commands on standard input on a new store
- * of the cluster in members/fixture.h. same-results.sh also builds this file with the releases.
+ * execute-log DIRECTORY SERVICE: executes the commands on standard input on a new store of the
+ * cluster in members/fixture.h. The store begins at cluster version 0. convert-log is the same with
+ * the converter's rules, and same-results.sh also builds this file with the releases.
  *
  * A command is a struct command and its data. An answer is length(4), status(1) and data.
  */
 #include <stdio.h>
 
 #include "apply/service.h"
+#include "store/format.h"
 #include "store/origin.h"
 #include "../../members/fixture.h"
 
@@ -106,6 +108,11 @@ static void run(const struct command *c, char *data)
 		origin.restores++;
 		must(pbft_store_set_origin(st, &origin));
 		break;
+#ifndef BEFORE_0_4_0
+	case 'v':	/* set the cluster version, as a restore does */
+		must(pbft_store_enable_version(st, c->number));
+		break;
+#endif
 	case 'm':	/* return the signed change with these steps, or without any the bootstrap */
 		if (c->len)
 			make_change(st->members.now ?: first_file(), data, "12");
@@ -129,11 +136,15 @@ int main(int argc, char **argv)
 	char err[PBFT_ERR_MAX];
 	struct command c;
 
-	if (argc != 4)
+	if (argc != 3)
 		return 2;
 	opts.dir = argv[1];
 	opts.service = pbft_service_named(argv[2]);
-	opts.summed = !strcmp(argv[3], "2");
+#ifdef RELEASE
+	opts.summed = true;
+#else
+	opts.converts = true;
+#endif
 	if (pbft_apply_open(&st, &opts, err, sizeof(err))) {
 		fprintf(stderr, "execute-log: %s\n", err);
 		return 1;

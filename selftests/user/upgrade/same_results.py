@@ -34,19 +34,22 @@ class Store:
 
 
 class Pair:
-    def __init__(self, service: str, state_format: str) -> None:
-        self.old, self.new = (Store(program, service, state_format) for program in sys.argv[1:3])
+    def __init__(self, service: str) -> None:
+        self.old, self.new = (Store(program, service) for program in sys.argv[1:3])
         self.ops = Operations(int(sys.argv[3]))
         self.plain = 0.2 if service == "mvcc" else 0.9
         self.sent: Counter[int] = Counter()
         self.succeeded: set[int] = set()
         self.clock = self.phase = self.reads = 0
-        assert self.change("").endswith(b"\1\0"), "the bootstrap is refused"
         self.version = int(sys.argv[5]) if sys.argv[5:] else 0
+        # The daemon's rules cannot execute the batches that lead to its lowest version.
+        if sys.argv[2].endswith("execute-log"):
+            self.send(b"v", number=self.version)
+        assert self.change("").endswith(b"\1\0"), "the bootstrap is refused"
         if self.version:
             self.votes(b"cv", self.version)
         # Three offers make the next version active, as in the last moment of an upgrade.
-        self.votes(b"cv", max(3, self.version + 1) if state_format == "2" else 1, 3)
+        self.votes(b"cv", max(3, self.version + 1), 3)
 
     def send(self, kind: bytes, data: bytes = b"", client: int = 0, number: int = 0) -> None:
         for store in self.old, self.new:
@@ -229,13 +232,12 @@ def switched(pair: Pair) -> None:
 
 
 def main() -> None:
-    case, service, state_format = {
-        "mixed": (mixed, "mvcc", "2"), "full": (full, "mvcc", "1"), "large": (large, "mvcc", "2"),
-        "kv": (lambda pair: pair.run(300), "kv", "2"),
-        "redis": (lambda pair: pair.run(300), "redis", "2"),
-        "commands": (commands, "redis", "2"),
-        "deferred": (deferred, "mvcc", "2"), "switched": (switched, "mvcc", "2")}[sys.argv[4]]
-    pair = Pair(service, state_format)
+    case, service = {
+        "mixed": (mixed, "mvcc"), "full": (full, "mvcc"), "large": (large, "mvcc"),
+        "kv": (lambda pair: pair.run(300), "kv"), "redis": (lambda pair: pair.run(300), "redis"),
+        "commands": (commands, "redis"), "deferred": (deferred, "mvcc"),
+        "switched": (switched, "mvcc")}[sys.argv[4]]
+    pair = Pair(service)
     case(pair)
     print(f"# {sum(pair.sent.values())} requests and {pair.reads} reads have equal results")
     for store in pair.old, pair.new:

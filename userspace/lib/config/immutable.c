@@ -38,15 +38,9 @@ int pbft_cluster_check_reload(const struct pbft_cluster *old, const struct pbft_
 		snprintf(keys, sizeof(keys), "replica %u: its keys", other);
 		return refuse(keys, err, errlen);
 	}
-	for_each_setting(k) {
-		if (k->flags & PBFT_SF_ADMIN || !pbft_setting_changes(k, old, new))
-			continue;
-		if (k->kind != PBFT_VALUE_FORMAT)
+	for_each_setting(k)
+		if (!(k->flags & PBFT_SF_ADMIN) && pbft_setting_changes(k, old, new))
 			return refuse(k->description, err, errlen);
-		snprintf(err, errlen, "%s cannot change in an existing cluster; pbftd --migrate leads from 1 to 2",
-			 k->description);
-		return -EBUSY;
-	}
 	if (memcmp(old->cfg.weight, new->cfg.weight, sizeof(old->cfg.weight)))
 		return refuse("the weights", err, errlen);
 	if (old->n_replicas != new->n_replicas)

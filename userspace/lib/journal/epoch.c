@@ -49,25 +49,44 @@ static int track_has_votes(void *knows_votes, const struct pbft_record *rec)
 	return 0;
 }
 
-bool pbft_journal_file_has_votes(const char *path, u32 epoch)
+/* Pass all records to @fn. Return true if the journal is intact, and of @epoch unless that is 0. */
+static bool replay(const char *path, u32 epoch, int (*fn)(void *, const struct pbft_record *),
+		   void *arg)
 {
 	u64 bytes = 0;
 	int fd = open_to_read(path, &bytes, NULL, 0);
 	struct pbft_journal_io io = pbft_journal_file_io_ro(&fd);
 	struct pbft_journal j = { .frame = NULL };
-	bool whole, knows_votes = false;
 	struct pbft_wire_id id;
 	const char *why;
+	bool whole;
 	u32 self;
 
 	if (fd < 0)
 		return false;
-	whole = !pbft_journal_peek(&io, &id, &self, &why) && id.epoch == epoch &&
+	whole = !pbft_journal_peek(&io, &id, &self, &why) && (!epoch || id.epoch == epoch) &&
 		!pbft_journal_open(&j, &id, self, &io, bytes, 0, NULL, &why) &&
-		!pbft_journal_replay(&j, track_has_votes, &knows_votes, &why);
+		!pbft_journal_replay(&j, fn, arg, &why);
 	pbft_journal_close(&j);
 	close(fd);
-	return whole && knows_votes;
+	return whole;
+}
+
+bool pbft_journal_file_has_votes(const char *path, u32 epoch)
+{
+	bool knows_votes = false;
+
+	return replay(path, epoch, track_has_votes, &knows_votes) && knows_votes;
+}
+
+static int stop_at_batch(void *arg, const struct pbft_record *rec)
+{
+	return rec->code == PBFT_REC_PRE_PREPARED || rec->code == PBFT_REC_PREPARED ? -EEXIST : 0;
+}
+
+bool pbft_journal_file_has_no_batch(const char *path)
+{
+	return replay(path, 0, stop_at_batch, NULL);
 }
 
 int pbft_journal_file_fits(const char *path, const struct pbft_config *cfg, char *why,

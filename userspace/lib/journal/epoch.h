@@ -27,6 +27,8 @@ int pbft_journal_file_begin(const char *path, const struct pbft_config *cfg,
  * replica may be using it.
  */
 bool pbft_journal_file_has_votes(const char *path, u32 epoch);
+/* Return true if the journal is intact, and its replica has voted for no batch. */
+bool pbft_journal_file_has_no_batch(const char *path);
 
 /* The next two functions only read the journal, so they work while a replica uses it. */
 

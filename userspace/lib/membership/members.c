@@ -267,11 +267,12 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 
 	for (u32 i = 0; i < ch->n_steps; i++)
 		drops |= ch->steps[i].kind == pbft_step_kind("drop");
-	if (m->version < PBFT_SINCE_ROLES && pbft_change_edits_rules(ch))
+	/* These texts are results, so they stay as the releases of those versions had them. */
+	if (!pbft_has_rule(m->version, ROLES) && pbft_change_edits_rules(ch))
 		return pbft_refusal(why, "roles need cluster version 3, which begins once every voter is up, runs this release and has state format 2 (pbftd --migrate): see the voters' logs");
-	if (m->version < PBFT_SINCE_SHARES && pbft_change_version(ch) == PBFT_SINCE_SHARES)
+	if (!pbft_has_rule(m->version, SHARES) && pbft_change_version(ch) == PBFT_SINCE_SHARES)
 		return pbft_refusal(why, "a share needs cluster version 6, which begins once every voter is up, and runs the daemon and module of this release: see pbftctl doctor");
-	if (m->version < pbft_change_version(ch))
+	if (!pbft_has_rule(m->version, NAMES) && pbft_change_version(ch) == PBFT_SINCE_NAMES)
 		return pbft_refusal(why, "names and Retain need cluster version 4, which begins once every voter is up, runs this release and has state format 2: see pbftctl doctor");
 	if (ch->n_signed < m->now->approvals)
 		return pbft_refusal(why, "the change has %u of the %u signatures that it needs", ch->n_signed,

@@ -9,7 +9,7 @@
 enum {
 	PBFT_SINCE_PACKED = 1,		/* a request may carry several operations */
 
-	PBFT_SINCE_SUMMED = 2,		/* state format 2; only pbftd --migrate votes for it */
+	PBFT_SINCE_SUMMED = 2,		/* the state digest has homomorphic hashes (state format 2) */
 
 	PBFT_SINCE_UNANIMOUS = 3,	/* a version needs all voters, and has a database format */
 	PBFT_SINCE_BUDGETS = 3,		/* each client key has a budget; stored results are bounded */
@@ -30,7 +30,6 @@ enum {
 	PBFT_SINCE_NAMES = 4,		/* the cluster file has Retain and the clients' names */
 
 	PBFT_SINCE_BULK = 5,		/* sparse results; many values, leases or watches at once */
-	PBFT_SINCE_SPLIT_UNDO = 5,	/* in its database format, an undo record may span chunks */
 	PBFT_SINCE_STEADY_TIME = 5,	/* the voters' floor applies to every earlier proposed time */
 
 	PBFT_SINCE_SHARES = 6,		/* a role can have a share of the time */
@@ -51,7 +50,8 @@ enum {
  * Does the rule PBFT_SINCE_@rule apply at @version? This is a constant for a rule that every
  * executable version has, so the compiler drops the behaviour that the rule has replaced.
  */
-#define pbft_has_rule(version, rule) \
-	(PBFT_SINCE_##rule <= PBFT_CLUSTER_VERSION_MIN || (version) >= PBFT_SINCE_##rule)
+#define pbft_has_rule(version, rule)	pbft_has_rules_of(version, PBFT_SINCE_##rule)
+#define pbft_has_rules_of(version, since) \
+	((since) <= PBFT_CLUSTER_VERSION_MIN || (version) >= (since))
 
 #endif /* PBFT_LIB_OPS_CLUSTER_VERSIONS_H */

@@ -135,16 +135,6 @@ static inline bool delay_expired(const struct pbft_app *app)
 }
 
 /*
- * Return true if batches and reads must be dropped, because a restored replica is still checking
- * that its peers were restored from the same snapshot (origin_check.h). After the check the daemon
- * binds again, and the backend redelivers the batches.
- */
-static inline bool is_held(const struct pbft_app *app)
-{
-	return app->origin.waits || (app->origin.passed && app->backend->lost);
-}
-
-/*
  * May the kernel cache the results of reads? Not during a proactive recovery, because repairing the
  * state changes stored values outside of any batch, which would leave cached results stale.
  */

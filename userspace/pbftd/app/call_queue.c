@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Keeps the replica's calls in order while one of them needs the commit thread, so that the event
- * loop need not wait. The core bounds the queue, because it delivers at most two checkpoint
- * intervals beyond our last checkpoint. It does not blame the primary while we lag.
+ * Keeps the replica's calls in order while one of them needs the commit thread or the peers' origin
+ * (origin_check.h), so that the event loop need not wait. The core bounds the queue, because it
+ * delivers at most two checkpoint intervals beyond our last checkpoint. It does not blame the
+ * primary while we lag.
  */
 #include "app_internal.h"
 #include "store/cache.h"
@@ -14,6 +15,8 @@ static bool must_wait(struct pbft_app *app, const struct app_call *c)
 
 	if (!app->st || failed(app) || (c->type != PBFT_OUT_APPLY && !fetches))
 		return false;
+	if (app->origin.waits)
+		return true;
 	/* A checkpoint that waits must get the present state, because none may be left out. */
 	if (app->checkpoint_waits || (fetches && pbft_store_checkpoint_pending(app->st)))
 		return true;

@@ -4,7 +4,6 @@
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
 #include "limit_announce.h"
-#include "apply/cluster_version.h"
 
 #define SLOT		NSEC_PER_SEC
 #define ANNOUNCE_EVERY	(10 * NSEC_PER_SEC)
@@ -16,12 +15,11 @@
 #define ASK_EVERY	NSEC_PER_SEC
 /*
  * The flags that a daemon sends with the announcement of its store size. The receiver records each
- * flag in the bitmap of the same name in struct pbft_announce (CAN_VOTE in can_vote). Earlier
- * releases send none, and ignore them.
+ * flag in the bitmap of the same name in struct pbft_announce (CAN_VOTE in can_vote).
  */
 #define CAN_VOTE	1
 #define HAS_KEYS	2
-#define OFFERING	4
+#define RESERVED	4	/* release 0.5.0 may set it */
 #define RESIZING	8
 #define VERSION_SHIFT	4	/* the other bits are the sender's highest cluster version */
 
@@ -32,17 +30,17 @@
  * After the vote, @size keeps the old size, which a lagging peer needs to execute the batches
  * that precede the vote.
  *
- * Earlier releases read only @legacy_size and cannot count votes, so it then carries our
+ * Of a daemon that cannot vote, the peers read @legacy_size. After the vote it carries our
  * --map-size, as the best approximation of the agreed limit.
  */
 static void announce(const struct pbft_announce *r, u64 peers, bool ask)
 {
 	const u64 self = BIT_ULL(r->backend->self);
-	const u64 size = r->learning ? 0 : r->allowed[r->backend->self];
+	const u64 size = r->allowed[r->backend->self];
 	const struct pbft_xfer_limit h = {
 		PBFT_XFER_OF(PBFT_XFER_LIMIT), .asks = cpu_to_le32(ask),
 		.flags = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0) |
-			 (r->offering & self ? OFFERING : 0) | (r->resizing & self ? RESIZING : 0) |
+			 (r->resizing & self ? RESIZING : 0) |
 			 r->version[r->backend->self] << VERSION_SHIFT,
 		.legacy_size = cpu_to_le64(r->st->apply->limit_replicated ? r->st->opts.map_size :
 									    size),
@@ -77,8 +75,7 @@ static u64 smallest_size(const struct pbft_announce *r)
 
 /*
  * Is a vote on the size limit impossible, because more than f voters have announced that they
- * cannot vote? Such voters run an earlier release, or were started without the cluster file (-c)
- * and the key (-k).
+ * cannot vote? Such voters were started without the cluster file (-c) and the key (-k).
  */
 static bool too_few_can_vote(const struct pbft_announce *r)
 {
@@ -149,7 +146,7 @@ bool pbft_announce_needs_votes(const struct pbft_announce *r, const struct pbft_
 	for (u32 id = 0; id < r->backend->voters.n; id++)
 		if (r->allowed[id] && r->allowed[id] != PBFT_STORE_MAP_DEFAULT)
 			return true;
-	return l->epoch || r->offering || r->resizing || r->st->used > PBFT_STORE_MAP_DEFAULT / 4;
+	return l->epoch || r->resizing || r->st->used > PBFT_STORE_MAP_DEFAULT / 4;
 }
 
 static int set_limit(struct pbft_announce *r)
@@ -172,8 +169,8 @@ static void set_own_size(struct pbft_announce *r, u64 bytes)
 }
 
 /*
- * Return the maximum store size to announce to the peers at startup, or 0 if we must learn it from
- * them. @recorded is the size that an earlier run announced, or 0.
+ * Return the maximum store size to announce to the peers at startup. @recorded is the size that an
+ * earlier run announced, or 0.
  *
  * Prefer @recorded to --map-size, because the announced sizes determine which writes are refused. A
  * batch that is executed again after a crash must get the same results, even with another
@@ -181,19 +178,7 @@ static void set_own_size(struct pbft_announce *r, u64 bytes)
  */
 static u64 initial_size(const struct pbft_announce *r, u64 recorded)
 {
-	if (!r->backend->can_vote)
-		return r->st->opts.map_size;
-	if (recorded)
-		return recorded;
-	if (pbft_apply_excludes_earlier_releases(r->st))
-		return PBFT_STORE_MAP_DEFAULT;
-	/*
-	 * We are joining an existing cluster with an empty database, so we must adopt the maximum
-	 * store size that the peers announce. Return 0, because we do not know it yet.
-	 */
-	if (r->began_empty && !r->backend->stall_log.start.genesis)
-		return 0;
-	return r->st->opts.map_size;
+	return r->backend->can_vote ? recorded ?: PBFT_STORE_MAP_DEFAULT : r->st->opts.map_size;
 }
 
 int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pbft_backend *b)
@@ -207,8 +192,7 @@ int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pb
 	r->version[b->self] = b->can_vote ? PBFT_CLUSTER_VERSION_MAX : 0;
 	r->began_empty = !st->head.seq;
 	size = initial_size(r, recorded);
-	r->learning = !size;
-	r->announced = size ?: st->opts.map_size;
+	r->announced = size;
 	set_own_size(r, r->announced);
 	if (size != recorded)
 		err = pbft_store_set_announced_size(st, size);
@@ -218,54 +202,17 @@ int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pb
 }
 
 /*
- * Return the maximum store size to adopt after starting with an empty database, or 0 if we must
- * wait for more announcements. Choose a size that more than f peers have announced, so that at
- * least one of them is correct. If f + 1 matching announcements cannot be expected, return our own
- * --map-size. That happens if the peers' sizes differ, or if too many peers have lost their
- * databases too.
- */
-static u64 size_of_peers(const struct pbft_announce *r)
-{
-	const struct pbft_voters *v = &r->backend->voters;
-	const u64 peers = announcers(r) & ~BIT_ULL(r->backend->self);
-	/*
-	 * Bitmap of the voters that have announced a maximum store size or may still do so. Exclude
-	 * a voter whose announcement had the CAN_VOTE flag but no size: like us, it started with an
-	 * empty database and is waiting to learn the size from its peers.
-	 */
-	const u64 may_know = pbft_all_voters(v) & (peers | ~r->can_vote);
-
-	for_each_replica(i, peers) {
-		u64 same = 0;
-
-		for_each_replica(j, peers)
-			same |= (u64)(r->allowed[j] == r->allowed[i]) << j;
-		if (pbft_has_honest(v, same))
-			return r->allowed[i];
-	}
-	if (announcers(r) == pbft_all_voters(v) || !pbft_has_honest(v, may_know))
-		return r->st->opts.map_size;
-	return 0;
-}
-
-/*
- * Update the store size that we announce to our peers. If we started with an empty database, adopt
- * the peers' size as soon as we know it. If our --map-size has changed, the store's size limit is
- * normally changed by a vote. If too few voters are able to vote, the announced sizes determine the
- * limit instead, so announce the new value.
+ * Update the store size that we announce to our peers. If our --map-size has changed, the store's
+ * size limit is normally changed by a vote. If too few voters are able to vote, the announced sizes
+ * determine the limit instead, so announce the new value.
  */
 static int update_own_size(struct pbft_announce *r)
 {
 	const bool resizing = r->resizing & BIT_ULL(r->backend->self);
-	u64 size = 0;
+	const u64 size = r->st->opts.map_size;
 
-	if (r->learning)
-		size = size_of_peers(r);
-	else if (resizing && !r->st->apply->limit_replicated && too_few_can_vote(r))
-		size = r->st->opts.map_size;
-	if (!size)
+	if (!resizing || r->st->apply->limit_replicated || !too_few_can_vote(r))
 		return 0;
-	r->learning = false;
 	r->changed = true;
 	r->slot = 0;
 	set_own_size(r, size);
@@ -287,7 +234,6 @@ void pbft_announce_recv(struct pbft_announce *r, u32 peer, const struct pbft_xfe
 	r->version[peer] = h->flags >> VERSION_SHIFT;
 	r->can_vote = assign_bit(r->can_vote, peer, h->flags & CAN_VOTE);
 	r->has_keys = assign_bit(r->has_keys, peer, h->flags & HAS_KEYS);
-	r->offering = assign_bit(r->offering, peer, h->flags & OFFERING);
 	r->resizing = assign_bit(r->resizing, peer, h->flags & RESIZING);
 	if (le32_to_cpu(h->asks) & 1)
 		announce(r, BIT_ULL(peer), false);
@@ -307,15 +253,6 @@ void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys)
 
 	r->has_keys = assign_bit(was, r->backend->self, has_keys);
 	if (r->has_keys != was)
-		announce_all(r, true);
-}
-
-void pbft_announce_set_offering(struct pbft_announce *r, bool offering)
-{
-	const u64 was = r->offering;
-
-	r->offering = assign_bit(was, r->backend->self, offering);
-	if (r->offering != was)
 		announce_all(r, true);
 }
 

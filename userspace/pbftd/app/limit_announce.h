@@ -4,9 +4,9 @@
  * has the store size that the sender allows (its --map-size). It also says whether the sender can
  * vote on the limit through the replicated log (votes/store_limit.c).
  *
- * Until such votes have decided a limit, each daemon derives one from the announcements, as earlier
- * releases do. That limit is the largest size that all but f voters allow. It is recomputed
- * whenever the batches' timestamps enter a new second.
+ * Until such votes have decided a limit, each daemon derives one from the announcements. That limit is
+ * the largest size that all but f voters allow. It is recomputed whenever the batches' timestamps
+ * enter a new second.
  *
  * A daemon that can vote keeps announcing its old size after a restart with another --map-size, so
  * that only a vote changes the limit.
@@ -29,23 +29,11 @@ struct pbft_announce {
 	u64 slot;
 	u64 can_vote;		/* voters whose daemons can vote on the size limit */
 	u64 has_keys;		/* voters whose replicas have the keys to verify size limit votes */
-	/*
-	 * Bitmap of the voters that propose a new service version or cluster version. They submit
-	 * those proposals under the same reserved client ids as votes on the size limit. So while a
-	 * bit is set, every replica needs the keys for those ids, even if the size limit itself
-	 * needs no vote.
-	 */
-	u64 offering;
 	u64 resizing;		/* voters whose --map-size differs from their announced size */
-	/* The highest cluster version that each voter knows, or 0 if that is below 3. */
+	/* The highest cluster version that each voter knows, or 0 if it cannot vote. */
 	u8 version[PBFT_N_MAX];
 	u64 ask_at;		/* earliest time to query the peers again */
 	u64 next;		/* when to repeat our announcement */
-	/*
-	 * We announce no size yet, because our database is new in an existing cluster and must
-	 * adopt the size that the peers announce.
-	 */
-	bool learning;
 	bool began_empty;	/* the store had executed no batch when this daemon started */
 	/*
 	 * Set when a peer's first announcement arrives, or when a peer is added to @resizing or
@@ -97,7 +85,6 @@ void pbft_announce_ask(struct pbft_announce *r, u64 now);
  * their votes on the size limit.
  */
 void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys);
-void pbft_announce_set_offering(struct pbft_announce *r, bool offering);
 /* Repeat our announcement periodically. Return 0, or -errno with a message in st->err. */
 int pbft_announce_tick(struct pbft_announce *r, u64 now);
 

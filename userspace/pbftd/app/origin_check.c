@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Checks that the peers were restored from the same snapshot as we were: see origin_check.h. */
+/* Checks that the peers have begun on the same state as we have: see origin_check.h. */
 #include <errno.h>
 
 #include "lib/health/query.h"
 #include "lib/log/log.h"
 #include "origin_check.h"
+#include "store/format.h"
 
 #define ASK_INTERVAL	(100 * NSEC_PER_MSEC)
 /*
@@ -31,10 +32,32 @@ static void send_origin(struct pbft_origin_check *c, u64 peers, const struct pbf
 	pbft_peers_send(c->backend, peers, &m, sizeof(m));
 }
 
-/*
- * Start checking that the peers were restored from the same snapshot, if our state was restored and
- * is still at batch 0. A state at a later batch has already passed the check.
- */
+static void decide(struct pbft_origin_check *c, const struct pbft_origin *ours)
+{
+	const struct pbft_voters *v = &c->backend->voters;
+	u32 version;
+
+	if (pbft_is_quorum(v, c->same | BIT_ULL(c->backend->self))) {
+		if (ours->restores)
+			pbft_log(LOG_NOTICE, "a quorum of replicas reports being restored from the same snapshot: execution begins");
+		if (!pbft_store_enabled_version(c->st, NULL, &version))
+			pbft_log(LOG_INFO, "the log begins on this state, and the cluster version is now %u",
+				 version);
+		c->decided = true;
+	} else if (!pbft_is_quorum(v, pbft_all_voters(v) & ~c->fetchable)) {
+		pbft_log(LOG_NOTICE, "the log of %s has begun with an earlier release or a restore: this replica executes nothing until it has fetched a state",
+			 REPLICAS(c->fetchable));
+		c->st->awaits_repair = true;
+		c->decided = true;
+	} else if (pbft_is_quorum(v, pbft_all_voters(v) & ~c->other)) {
+		c->fail_at = 0;
+	} else if (!c->fail_at) {
+		c->fail_at = now_ns() + LINGER;
+	}
+	c->waits = !c->decided;
+}
+
+/* A state after batch 0 has passed the check, or was fetched. */
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b)
 {
@@ -43,15 +66,17 @@ int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 
 	c->st = st;
 	c->backend = b;
-	if (st->head.seq || c->passed || c->waits)
+	if (st->head.seq || st->awaits_repair || c->decided || c->waits)
 		return 0;
 	rc = pbft_store_origin(st, &ours);
-	c->waits = !rc && ours.restores;
-	if (c->waits)
+	if (rc)
+		return rc;
+	if (ours.restores)
 		pbft_log(LOG_NOTICE,
 			 "the state was restored from snapshot %08x; nothing is executed until a quorum of replicas reports the same snapshot",
 			 short_id(&ours.snapshot));
-	return rc;
+	c->waits = true;
+	return 0;
 }
 
 static void report(struct pbft_origin_check *c, u32 peer, const struct pbft_origin *ours,
@@ -62,7 +87,7 @@ static void report(struct pbft_origin_check *c, u32 peer, const struct pbft_orig
 	if (!ours->restores || c->reported & BIT_ULL(peer))
 		return;
 	c->reported |= BIT_ULL(peer);
-	if (pbft_digest_eq(&m->id, &none))
+	if (pbft_digest_eq(&m->snapshot, &none))
 		pbft_log(LOG_WARNING, "replica %u was not restored from a snapshot, but this one was (snapshot %08x): the two cannot work together until that replica has the restored state",
 			 peer, short_id(&ours->snapshot));
 	else if (pbft_digest_eq(&m->snapshot, &ours->snapshot))
@@ -73,34 +98,17 @@ static void report(struct pbft_origin_check *c, u32 peer, const struct pbft_orig
 			 peer, short_id(&m->snapshot), short_id(&ours->snapshot));
 }
 
-static void count(struct pbft_origin_check *c, u32 peer, bool same)
+static u64 with_peer(u64 set, u32 peer, bool in)
 {
-	struct pbft_backend *b = c->backend;
-
-	c->same = same ? c->same | BIT_ULL(peer) : c->same & ~BIT_ULL(peer);
-	c->other = same ? c->other & ~BIT_ULL(peer) : c->other | BIT_ULL(peer);
-	if (pbft_is_quorum(&b->voters, c->same | BIT_ULL(b->self))) {
-		pbft_log(LOG_NOTICE,
-			 "a quorum of replicas reports being restored from the same snapshot: execution begins");
-		c->waits = false;
-		c->passed = true;
-		/*
-		 * Attach to the replica again, so that it redelivers the batches that we dropped
-		 * during this check.
-		 */
-		b->lost = true;
-	} else if (pbft_is_quorum(&b->voters, pbft_all_voters(&b->voters) & ~c->other)) {
-		c->fail_at = 0;
-	} else if (!c->fail_at) {
-		c->fail_at = now_ns() + LINGER;
-	}
+	return in ? set | BIT_ULL(peer) : set & ~BIT_ULL(peer);
 }
 
 int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const struct pbft_xfer_origin *m,
 			   u32 len)
 {
 	struct pbft_origin ours;
-	bool same;
+	struct pbft_digest later;
+	bool same, earlier;
 	int rc;
 
 	if (len != sizeof(*m))
@@ -111,10 +119,18 @@ int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const struct p
 	if (le32_to_cpu(m->is_answer) != 1)
 		send_origin(c, BIT_ULL(peer), &ours, true);
 	same = pbft_digest_eq(&m->id, &ours.id);
-	if (!same)
+	later = pbft_origin_id(&m->id);
+	earlier = pbft_digest_eq(&later, &ours.id);
+	later = pbft_origin_id(&ours.id);
+	/* The same restore by another release is no mistake. */
+	if (!same && !earlier && !pbft_digest_eq(&later, &m->id))
 		report(c, peer, &ours, m);
-	if (c->waits)
-		count(c, peer, same);
+	if (!c->waits)
+		return 0;
+	c->same = with_peer(c->same, peer, same);
+	c->other = with_peer(c->other, peer, !same);
+	c->fetchable = with_peer(c->fetchable, peer, !same && (earlier || !ours.restores));
+	decide(c, &ours);
 	return 0;
 }
 
@@ -133,7 +149,10 @@ int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now)
 			 REPLICAS(c->other), short_id(&ours.snapshot));
 		rc = -ESTALE;
 	}
+	/* Our own weight may be a quorum. */
 	if (!rc)
+		decide(c, &ours);
+	if (!rc && c->waits)
 		send_origin(c, pbft_peers(c->backend) & ~c->same, &ours, false);
 	return rc;
 }

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Checks that the replicas of a restored cluster have the same origin, that is, were restored from
- * the same snapshot with the same membership (store/origin.h). A restored replica executes no batch
- * until a quorum reports the same origin as its own. Without this check, replicas would give
- * different answers until a state transfer silently replaced the state of some.
+ * A log must be executed on the state on which it has begun. So a replica at batch 0 executes
+ * nothing until a quorum reports the same origin as its own (store/origin.h). Without this check,
+ * replicas would give different answers until a state transfer silently replaced the state of some.
+ *
+ * If the peers' log has begun otherwise, for example by the rules of an earlier cluster version, an
+ * empty replica fetches a state. So does one whose restore an earlier release has done for the
+ * peers. One that was restored differently exits.
  */
 #ifndef PBFT_PBFTD_APP_ORIGIN_CHECK_H
 #define PBFT_PBFTD_APP_ORIGIN_CHECK_H
@@ -14,10 +17,11 @@
 struct pbft_origin_check {
 	struct pbft_store *st;
 	struct pbft_backend *backend;
-	/* No batch may execute until we know that peers restored the same snapshot. */
+	/* No batch may execute until we know that the peers have the same origin. */
 	bool waits;
-	bool passed;
-	u64 same, other;	/* peers restored from the same or from another snapshot */
+	bool decided;
+	u64 same, other;	/* peers with the same or another origin */
+	u64 fetchable;		/* those of @other whose state may replace ours */
 	/* Peers that we have already logged as restored from another snapshot. */
 	u64 reported;
 	u64 ask_at;
@@ -25,10 +29,8 @@ struct pbft_origin_check {
 };
 
 /*
- * These functions check that a quorum was restored from the same snapshot as we were. They return
- * 0, or -errno with a message in st->err. Batches are dropped until the check passes. The check
- * then sets backend->lost, which makes the daemon attach to the replica again, so that the replica
- * redelivers those batches.
+ * These functions return 0, or -errno with a message in st->err. Batches wait in the queue of
+ * call_queue.c until the check is decided.
  */
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b);

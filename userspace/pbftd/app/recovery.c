@@ -14,7 +14,6 @@
 #include "lib/util/clock.h"
 #include "lib/log/log.h"
 #include "recovery.h"
-#include "store/format.h"
 #include "store/offline.h"
 #include "store/verify/scrub.h"
 
@@ -232,8 +231,7 @@ void pbft_recovery_moved(struct pbft_recovery *r)
 static u64 schedule_time(struct pbft_recovery *r, u64 now, u64 wall)
 {
 	const struct pbft_apply *a = r->st->apply;
-	const u64 time = a && a->version >= PBFT_SINCE_PROPOSED_TIME && a->time ? a->time :
-										   r->st->head.time;
+	const u64 time = a && a->time ? a->time : r->st->head.time;
 
 	if (time != r->time || !r->time_at) {
 		r->time = time;

@@ -59,9 +59,6 @@ static const char usage_text[] =
 "                          if it has no unit; the cluster's setting Retain, which is 1h\n"
 "                          after pbftctl init, overrides it; without both, all is kept\n"
 "      --check             verify the whole database at startup\n"
-"      --migrate           vote for state format 2; the cluster switches once a quorum\n"
-"                          has voted for it, and can then no longer run earlier\n"
-"                          releases\n"
 "      --tentative         execute a batch early, and reply when it is prepared; the\n"
 "                          batch is rolled back if it does not commit; the default\n"
 "                          for built-in services in a cluster with ReadOnly\n"
@@ -272,7 +269,6 @@ void pbft_options_parse(struct options *o, int argc, char **argv)
 		{ "retain", .parse = parse_retain, .to = &o->retain,
 		  .given = &o->retain_given, .tag = 'M' },
 		{ "check", .flag = &o->store.check, .tag = 'D' },
-		{ "migrate", .flag = &o->store.migrate },
 		{ "tentative", .flag = &o->tentative },
 		{ "service", .parse = parse_service, .to = o, .tag = 'D' },
 		{ "next-service", .value = &o->next_exec.service },

@@ -90,7 +90,7 @@ static u32 make_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 no
 		return not_ready(s, "out of memory");
 	*due = now + RESEND_INTERVAL;
 	op->body[sizeof(r)] = PBFT_CLUSTER_VERSION_MAX;
-	return pbft_members_op(op, PBFT_MEMBERS_READY, &r, sizeof(r)) + s->member_client.names_version;
+	return pbft_members_op(op, PBFT_MEMBERS_READY, &r, sizeof(r)) + 1;
 }
 
 static u32 make_missing(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
@@ -143,16 +143,6 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 		pbft_readiness_round_trip(&sp->readiness, now_ns() - sp->sent_at);
 	if (!err && pbft_is_members_op(result, len) && ((const struct pbft_members_op *)result)->code)
 		sp->due[sp->type] = now_ns() + RETRY_INTERVAL;
-	/*
-	 * Our READY operation reports that we can run the next epoch. The replicas have refused it
-	 * because it does not state the highest cluster version (feature level) that we support, so
-	 * resubmit it with the version. We omit the version at first, because earlier releases
-	 * refuse a READY that includes it.
-	 */
-	if (!err && sp->type == PBFT_MEMBERS_READY && len > PBFT_MEMBERS_HEAD && !sp->names_version) {
-		sp->names_version = true;
-		sp->due[PBFT_MEMBERS_READY] = 0;
-	}
 	if (err || sp->type != PBFT_MEMBERS_SHOW)
 		return;
 	err = pbft_members_fetch_result(&sp->fetch, &s->members, result, len);

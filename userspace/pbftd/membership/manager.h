@@ -18,7 +18,6 @@ struct pbft_member_client {
 	 * Append the highest cluster version that we support to our READY operation, which reports
 	 * that we can run the next epoch. Set once the replicas have refused a READY without it.
 	 */
-	bool names_version;
 	struct pbft_self_client client;
 	bool busy;
 	u8 type;			/* type of the operation in flight */

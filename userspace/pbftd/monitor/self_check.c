@@ -328,7 +328,6 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 	const struct pbft_program *program = &c->program[switched];
 	const struct pbft_log_entry *logged = pbft_log_last();
 	const u64 clock = clock_ns(CLOCK_REALTIME);
-	struct pbft_cluster_version version;
 	struct pbft_xfer_progress p;
 
 	if (!c->files_at || now - c->files_at >= FILES_EVERY) {
@@ -343,8 +342,7 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 			       (program->binary ? PBFT_DF_PROGRAM_BINARY : 0));
 	if (file)
 		r->flags |= cpu_to_le32(file->state_format == 2 ? PBFT_DF_FORMAT_2 : PBFT_DF_FORMAT_1);
-	if (c->store && !pbft_apply_cluster_version(c->store, &version) &&
-	    version.active >= PBFT_SINCE_UNANIMOUS)
+	if (c->store)
 		r->flags |= cpu_to_le32(PBFT_DF_VERSION_3);
 	if (c->store && pbft_service_of(c->store)->retain && !c->o->retain_given &&
 	    !(file && file->retain))

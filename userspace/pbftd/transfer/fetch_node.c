@@ -385,8 +385,8 @@ static int start_job(struct pbft_xfer *x, u64 now, u32 level, u32 index, bool he
 		j->level = j->base ? XFER_CHANGES_LEVEL : first_level(x, index);
 	}
 	/*
-	 * Our copy of this page may be damaged, so stop trusting the value digests stored with it.
-	 * Keep trusting them only if we are fetching a whole state and have executed nothing since
+	 * Our copy of this page may be damaged, so stop trusting that it is sound.
+	 * Keep trusting that only if we are fetching a whole state and have executed nothing since
 	 * the previous state transfer, which verified our pages.
 	 */
 	if (level == PBFT_TREE_PAGE_LEVEL && (x->single || x->installed != x->st->head.seq))

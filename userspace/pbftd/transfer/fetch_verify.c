@@ -5,7 +5,7 @@
  */
 #include <errno.h>
 #include "lib/log/log.h"
-#include "store/page_reuse.h"
+#include "store/format.h"
 #include "serve_cache.h"
 #include "sketch.h"
 
@@ -15,9 +15,13 @@ static int receive_interior(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 
 	if (!pbft_tree_decode(&x->target, j->level, j->index, j->buf, j->size))
 		return 1;
+	n = pbft_tree_children(j->level, j->index, &first);
+	/* No page of state format 1 would pass, so its version would never be seen. */
+	if (j->level == PBFT_TREE_PAGE_LEVEL - 1 && pbft_tree_page_space(first) == PBFT_SPACE_KV &&
+	    !x->target.page[first].summed)
+		return pbft_store_refuse_old_peers(x->st);
 	pbft_xfer_job_stop_others(x, j, now);
 	x->known[j->level][j->index] = true;
-	n = pbft_tree_children(j->level, j->index, &first);
 	for (i = first; i < first + n; i++)
 		pbft_xfer_adopt(x, j->level + 1, i);
 	x->stats.nodes++;
@@ -46,7 +50,7 @@ static int deliver_page(struct pbft_xfer *x, struct xfer_job *j)
 static int receive_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	const struct pbft_tree_node *want = &x->target.page[j->index];
-	const int err = pbft_page_verify_known(x->st, j->index, want, j->buf, j->size);
+	const int err = pbft_page_verify_into(&x->st->sum, j->index, want, j->buf, j->size);
 	const struct pbft_summed sum = x->st->sum.summed;
 
 	if (err == -EBADMSG)

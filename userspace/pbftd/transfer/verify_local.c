@@ -43,8 +43,7 @@ int pbft_xfer_check(struct pbft_xfer *x, bool *done)
 	u64 sum = 0;
 	const bool mine = pbft_store_idle(st);
 	int err = pbft_store_begin(st);
-	const bool lags = !err && st->summed && x->head.seq > st->head.seq &&
-			  pbft_store_counts_match(st);
+	const bool lags = !err && x->head.seq > st->head.seq && pbft_store_counts_match(st);
 
 	for (page = lags ? PBFT_TREE_SPACE_PAGES : 0; !err && page < PBFT_TREE_PAGES; page++) {
 		u64 bytes = 0;

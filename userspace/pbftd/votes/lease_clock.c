@@ -85,7 +85,7 @@ static int propose(struct pbft_proposal *p, u64 now)
 	if (!c->ticker.sent_at)
 		p->task->due = min(p->task->due, c->ticker.due);
 	/* Releases without votes cannot run a service that has leases. */
-	return PBFT_VOTE_UNDERSTOOD | PBFT_VOTE_FREQUENT | (ret ? PBFT_VOTE_DUE : 0);
+	return PBFT_VOTE_FREQUENT | (ret ? PBFT_VOTE_DUE : 0);
 }
 
 static void submitting(struct pbft_proposal *p, u64 now)

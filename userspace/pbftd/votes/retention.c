@@ -52,13 +52,11 @@ struct retention {
 static int execute(struct pbft_op *op, const struct pbft_ballot *b)
 {
 	const struct pbft_service_ops *s = pbft_service_of(op->st);
-	u32 version;
-	const int err = pbft_store_enabled_version(op->st, NULL, &version);
+	const int retains = pbft_state_has(op->st, RETENTION);
 
-	if (err)
-		return err;
-	return s->retain && version >= PBFT_SINCE_RETENTION ? s->retain(op, b) :
-								pbft_vote_refuse(op);
+	if (retains < 0)
+		return retains;
+	return s->retain && retains ? s->retain(op, b) : pbft_vote_refuse(op);
 }
 
 static struct pbft_digest digest_of(const struct samples *s)
@@ -177,21 +175,18 @@ static int propose(struct pbft_proposal *p, u64 now)
 {
 	struct retention *r = p->state;
 	struct pbft_history h;
-	u32 version;
 	int err;
 
 	r->time = time_to_keep(p);
 	r->due &= !!r->time;
 	if (r->time && now >= r->sampled_at + PERIOD) {
-		err = p->st->service->history(p->st, p->backend->epoch, p->backend->self, &h) ?:
-		      pbft_store_enabled_version(p->st, NULL, &version);
+		err = p->st->service->history(p->st, p->backend->epoch, p->backend->self, &h);
 		if (err)
 			return pbft_store_explain(p->st, err);
-		if (version >= PBFT_SINCE_RETENTION)
-			choose(p, &h, now);
+		choose(p, &h, now);
 		r->sampled_at = now;
 	}
-	return r->due ? PBFT_VOTE_DUE | PBFT_VOTE_UNDERSTOOD : 0;
+	return r->due ? PBFT_VOTE_DUE : 0;
 }
 
 static void answered(struct pbft_proposal *p, const struct pbft_result *result)

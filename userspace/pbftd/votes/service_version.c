@@ -50,7 +50,6 @@ static int propose(struct pbft_proposal *p, u64 now)
 	struct pbft_store *st = p->st;
 	struct pbft_service_version v;
 	u64 lacking = 0;
-	bool pending;
 	const int err = pbft_service_version_load(st, &v);
 
 	if (err)
@@ -59,19 +58,16 @@ static int propose(struct pbft_proposal *p, u64 now)
 	if (v.epoch != b->epoch)
 		memset(v.offer, 0, sizeof(v.offer));
 	p->value = next && next->version != v.active ? PBFT_OFFER | next->version : 0;
-	pending = p->value;
-	for (u32 id = 0; id < b->voters.n; id++) {
-		pending |= !!v.offer[id];
+	for (u32 id = 0; id < b->voters.n; id++)
 		lacking |= (u64)(id != b->self && (v.offer[id] & ~PBFT_OFFER_QUORUM) != p->value)
 			   << id;
-	}
 	if (p->value && lacking && lacking != u->logged_lacking)
 		pbft_log(LOG_INFO, "version %u of the service %s is loaded on this replica; the switch waits for %s to load it too",
 			 next->version, next->name, REPLICAS(lacking));
 	u->logged_lacking = lacking;
 	if (p->value && others_are_down(u, b, lacking, now))
 		p->value |= PBFT_OFFER_QUORUM;
-	return (pending ? PBFT_VOTE_PENDING : 0) | (v.offer[b->self] != p->value ? PBFT_VOTE_DUE : 0);
+	return v.offer[b->self] != p->value ? PBFT_VOTE_DUE : 0;
 }
 
 const struct pbft_vote_kind pbft_service_version_vote = {

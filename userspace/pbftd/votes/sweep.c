@@ -15,15 +15,14 @@
 
 struct sweeper {
 	u64 look_at;
-	bool enabled, due;
+	bool due;
 };
 
 static int execute(struct pbft_op *op, const struct pbft_ballot *b)
 {
 	const struct pbft_service_ops *s = pbft_service_of(op->st);
 
-	return s->sweep && op->st->apply->version >= PBFT_SINCE_SWEEPS ? s->sweep(op) :
-									 pbft_vote_refuse(op);
+	return s->sweep && pbft_batch_has(op->st, SWEEPS) ? s->sweep(op) : pbft_vote_refuse(op);
 }
 
 static void begin(struct pbft_proposal *p)
@@ -33,12 +32,8 @@ static void begin(struct pbft_proposal *p)
 
 static int look(struct pbft_proposal *p, struct sweeper *s)
 {
-	u32 version;
-	int ret = pbft_store_enabled_version(p->st, NULL, &version);
+	const int ret = p->st->service->needs_sweep(p->st, clock_ns(CLOCK_REALTIME));
 
-	s->enabled = !ret && version >= PBFT_SINCE_SWEEPS;
-	if (s->enabled)
-		ret = p->st->service->needs_sweep(p->st, clock_ns(CLOCK_REALTIME));
 	s->due = ret > 0;
 	return pbft_store_explain(p->st, min(ret, 0));
 }
@@ -57,9 +52,7 @@ static int propose(struct pbft_proposal *p, u64 now)
 		s->look_at = now + LOOK_EVERY;
 	}
 	p->task->due = min(p->task->due, s->look_at);
-	if (!s->enabled)
-		return 0;
-	return PBFT_VOTE_UNDERSTOOD | PBFT_VOTE_FREQUENT | (s->due ? PBFT_VOTE_DUE : 0);
+	return PBFT_VOTE_FREQUENT | (s->due ? PBFT_VOTE_DUE : 0);
 }
 
 /* No client waits for a sweep, so a backlog yields to a state transfer. */

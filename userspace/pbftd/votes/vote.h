@@ -14,12 +14,8 @@
 /* The flags that propose() returns. */
 enum {
 	PBFT_VOTE_DUE = 1,	/* submit p->value */
-	/* A decision is pending, so ask all daemons to accept votes, and keep accepting them. */
-	PBFT_VOTE_PENDING = 2,
-	/* No voter can be running a release without votes, so do not wait for proof of that. */
-	PBFT_VOTE_UNDERSTOOD = 4,
 	/* The vote recurs often. It does not wait for other votes, and the session stays open. */
-	PBFT_VOTE_FREQUENT = 8,
+	PBFT_VOTE_FREQUENT = 2,
 };
 
 /* This daemon's part in one kind of vote. */

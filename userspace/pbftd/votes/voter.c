@@ -2,11 +2,6 @@
 /*
  * The task that submits this daemon's votes (vote.h). For that, each voter's daemon acts as a
  * client, with a reserved client id and its replica's key.
- *
- * Replicas of earlier releases would pass such a vote to the service as an ordinary operation. So a
- * daemon gives its replica the keys of the reserved ids only when it assumes that no running voter
- * has an earlier release (see all_can_vote()). Until then the replica rejects all requests under
- * those ids, including those that a Byzantine replica sends.
  */
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
@@ -20,26 +15,17 @@
  * this interval, because pbftctl syncconf removes them from the module.
  */
 #define REINSTALL	(10 * NSEC_PER_SEC)
-/* After this much silence, a voter is considered down and is no longer waited for. */
-#define DOWN_AFTER	(30 * NSEC_PER_SEC)
 
 struct voter {
 	struct pbft_announce *announce;
 	struct pbft_self_client client;
 	struct pbft_proposal proposals[PBFT_VOTES_MAX];
 	u32 count;
-	/* The voters that we last logged as unable to vote on the store's size limit. */
-	u64 logged_unable;
 	/*
 	 * Voters submit their votes on the store's size limit under reserved client ids. This is
 	 * when we last installed the keys of those clients in our replica.
 	 */
 	u64 installed_at;
-	/*
-	 * Since when all voters that cannot vote on the store's size limit have been unreachable,
-	 * or 0 while any of them is reachable. After DOWN_AFTER we vote without them.
-	 */
-	u64 silent_since;
 	/*
 	 * Since when a quorum, including us, has had the keys needed to verify votes on the store's
 	 * size limit; 0 while there is no such quorum.
@@ -52,53 +38,6 @@ struct voter {
 	for (struct pbft_proposal *p = (v)->proposals; p < (v)->proposals + (v)->count; p++)
 
 /* ---- the keys of the reserved client ids ----------------------------------------------- */
-
-static bool all_can_vote(struct voter *v, const struct pbft_limit *l, u64 now)
-{
-	const struct pbft_announce *r = v->announce;
-	const struct pbft_voters *voters = &r->backend->voters;
-	const u64 others = pbft_all_voters(voters) & ~r->can_vote;
-
-	/*
-	 * @others have not announced support for voting on the store's size limit, so they may run
-	 * an earlier release. We need not wait for them if another daemon has already passed this
-	 * check. That is proven if the log has size limit votes from the current epoch, or if a
-	 * correct voter has installed the keys that verify these votes. Votes from an earlier epoch
-	 * prove nothing, because each new epoch may add voters.
-	 */
-	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
-		return true;
-	/*
-	 * There are two more cases in which we vote on the size limit without waiting for @others.
-	 * If the state has format 2 (store/format.h), no voter can be running an earlier release,
-	 * because those releases do not support that format. And the vote cannot wait if the store
-	 * may soon reach the smallest of the voters' --map-size values.
-	 */
-	if (r->st->summed || pbft_announce_urgent_voters(r))
-		return true;
-	if (pbft_backend_any_alive(r->backend, others))
-		v->silent_since = 0;
-	else if (!v->silent_since)
-		v->silent_since = now;
-	return v->silent_since && now - v->silent_since >= DOWN_AFTER;
-}
-
-/*
- * A new --map-size takes effect only after a vote on the store's size limit. If our --map-size has
- * changed, log the voters that block this vote because they cannot take part.
- */
-static void log_pending_size(struct voter *v, const struct pbft_limit *l, u64 now)
-{
-	const struct pbft_announce *r = v->announce;
-	const u64 unable = pbft_all_voters(&r->backend->voters) & ~r->can_vote;
-
-	if (l->bytes || !(r->resizing & BIT_ULL(r->backend->self)) || now - v->began < IDLE)
-		return;
-	if (unable && unable != v->logged_unable)
-		pbft_log(LOG_WARNING, "the new --map-size has no effect yet: the vote on the store limit waits for %s; every voter must run this release of pbftd, started with the cluster file (-c) and its key (-k)",
-			 REPLICAS(unable));
-	v->logged_unable = unable;
-}
 
 static void install_keys(struct voter *v, u64 now)
 {
@@ -200,9 +139,7 @@ static void submit_due(struct pbft_task *t, struct voter *v, int flags, u64 now)
 
 static int vote(struct pbft_task *t, struct voter *v, u64 now)
 {
-	struct pbft_announce *r = v->announce;
-	struct pbft_limit l;
-	int flags = 0, err;
+	int flags = 0;
 
 	/*
 	 * Poll faster just after startup, so that the vote on the store's size limit begins as soon
@@ -216,27 +153,8 @@ static int vote(struct pbft_task *t, struct voter *v, u64 now)
 			return p->flags;
 		flags |= p->flags;
 	}
-	pbft_announce_set_offering(r, flags & PBFT_VOTE_PENDING);
-	err = pbft_apply_limit(r->st, &l);
-	if (err)
-		return err;
-	/*
-	 * Submit nothing while a voter may be running an earlier release, which would pass our
-	 * operations to the service. If our session is open, we have passed this point before.
-	 */
-	if (flags & PBFT_VOTE_UNDERSTOOD || v->client.session ||
-	    (pbft_announce_needs_votes(r, &l) && all_can_vote(v, &l, now))) {
-		install_keys(v, now);
-		submit_due(t, v, flags, now);
-	} else {
-		/*
-		 * The other replicas have kept the keys since the vote on the cluster version. Install
-		 * them after a restart too, so that all replicas report the same clients.
-		 */
-		if (r->st->summed)
-			install_keys(v, now);
-		log_pending_size(v, &l, now);
-	}
+	install_keys(v, now);
+	submit_due(t, v, flags, now);
 	return 0;
 }
 

@@ -3,7 +3,6 @@
 #include "apply/apply.h"
 #include "apply/wall_clock.h"
 #include "lib/util/clock.h"
-#include "store/format.h"
 #include "vote.h"
 
 /* A Byzantine proposer can set the time back by this much, and only while the agreed one is ahead. */
@@ -16,14 +15,14 @@ static int propose(struct pbft_proposal *p, u64 now)
 	u64 voted;
 	int err;
 
-	if (agreed <= clock + PBFT_TIME_LEAD_MAX || p->st->apply->version < PBFT_SINCE_PROPOSED_TIME)
+	if (agreed <= clock + PBFT_TIME_LEAD_MAX)
 		return 0;
 	err = pbft_wall_clock_get(p->st, agreed, &w);
 	voted = w.epoch == p->backend->epoch ? w.vote[p->backend->self] : 0;
 	if (err || max(clock, voted) - min(clock, voted) < REPEAT_AFTER)
 		return err;
 	p->value = clock;
-	return PBFT_VOTE_DUE | PBFT_VOTE_UNDERSTOOD;
+	return PBFT_VOTE_DUE;
 }
 
 const struct pbft_vote_kind pbft_wall_clock_vote = {

@@ -195,7 +195,7 @@ int mvcc_purge_after(struct mvcc *m, u64 before)
 	if (mvcc_has(m, EVENT_SEQUENCE) && m->events)
 		events += m->events - min_t(u64, m->events, m->revision - before) +
 			  (written > PURGE_BYTES / (2 * PURGE_EVERY) ? 2 * PURGE_EVERY : 0);
-	if (!events || !pbft_budget_may_clean(pbft_op_budget(m->op)))
+	if (!events || !pbft_batch_may_clean(m->op->st))
 		return 0;
 	err = mvcc_purge(m, events);
 	pbft_op_cleaned(m->op, written);

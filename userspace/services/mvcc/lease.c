@@ -329,18 +329,18 @@ static int sweep(struct mvcc *m, u64 oldest, u64 share, u64 *done)
 }
 
 /*
- * More leases are due than one tick revokes. From cluster version 3 on, serve all due deadlines in
- * turn, so that a lease does not wait for a crowd of leases with another deadline. Within a
- * deadline the highest id comes first, which normally has the shortest TTL.
+ * More leases are due than one tick revokes. Serve all due deadlines in turn, so that a lease does
+ * not wait for a crowd of leases with another deadline. Within a deadline the highest id comes
+ * first, which normally has the shortest TTL.
  */
 static int expire_fairly(struct mvcc *m, u64 oldest)
 {
 	u64 done = 0, before = U64_MAX;
-	u32 version;
-	int err = pbft_store_enabled_version(m->op->st, NULL, &version);
+	const int fair = pbft_state_has(m->op->st, FAIR_EXPIRY);
+	int err = 0;
 
-	if (err || version < PBFT_SINCE_FAIR_EXPIRY)
-		return err;
+	if (fair <= 0)
+		return fair;
 	for (u64 share = 1; !err && done != before; share *= 2) {
 		before = done;
 		err = sweep(m, oldest, share, &done);

@@ -29,7 +29,7 @@ static int dispatch(struct mvcc *m, struct mvcc_reader *r)
 	const u8 byte = mvcc_get(r, 1), opcode = byte & ~(mvcc_has(m, BULK) ? MVCC_SPARSE : 0);
 	const struct mvcc_operation *o = &mvcc_operations[opcode < MVCC_OPCODES ? opcode : 0];
 
-	if (!o->run || m->version < o->since)
+	if (!o->run || !pbft_has_rules_of(m->version, o->since))
 		return PBFT_MVCC_MALFORMED;
 	m->sparse = byte & MVCC_SPARSE;
 	if (m->op->read && o->access != MVCC_FOR_READERS)

@@ -120,7 +120,7 @@ struct mvcc {
 };
 
 /* Does the rule PBFT_SINCE_@rule apply to this operation? */
-#define mvcc_has(m, rule)	((m)->version >= PBFT_SINCE_##rule)
+#define mvcc_has(m, rule)	pbft_has_rule((m)->version, rule)
 
 /* Does the lease clock sleep? It may then be up to PBFT_SLEEP_MAX behind. */
 static inline bool mvcc_clock_sleeps(const struct mvcc *m)
@@ -468,7 +468,7 @@ static inline bool mvcc_is_write(const struct mvcc_entry *e)
 struct mvcc_requests {
 	struct mvcc_entry entry[PBFT_MVCC_LONG_ENTRIES_MAX];
 	u32 count, key_max;
-	bool long_lists;
+	u32 version;		/* the cluster version by which the request is parsed */
 	u32 path;		/* the most requests that one execution runs */
 	u32 denied;		/* how many top-level requests have such a part */
 };

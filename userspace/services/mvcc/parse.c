@@ -11,7 +11,8 @@ static struct mvcc_entry *add_entry(struct mvcc_requests *rq)
 {
 	struct mvcc_entry *e = &rq->entry[rq->count];
 
-	if (rq->count == (rq->long_lists ? PBFT_MVCC_LONG_ENTRIES_MAX : PBFT_MVCC_ENTRIES_MAX))
+	if (rq->count == (mvcc_has(rq, LONG_LISTS) ? PBFT_MVCC_LONG_ENTRIES_MAX :
+						     PBFT_MVCC_ENTRIES_MAX))
 		return NULL;
 	*e = (struct mvcc_entry){ .end = ++rq->count };
 	return e;
@@ -60,7 +61,7 @@ static int parse_list(struct mvcc_requests *rq, struct mvcc_reader *r, u32 depth
 		      int (*parse)(struct mvcc_requests *rq, struct mvcc_reader *r, u32 depth))
 {
 	const u32 first = mvcc_get(r, 1);
-	const bool is_long = rq->long_lists && first == MVCC_LONG_LIST;
+	const bool is_long = mvcc_has(rq, LONG_LISTS) && first == MVCC_LONG_LIST;
 	const u32 count = is_long ? mvcc_get(r, 2) : first;
 	int ret = r->bad ? PBFT_MVCC_MALFORMED : 0;
 
@@ -115,7 +116,7 @@ int mvcc_parse(const struct mvcc *m, struct mvcc_requests *rq, struct mvcc_reade
 	rq->count = 0;
 	rq->path = 0;
 	rq->key_max = m->key_max;
-	rq->long_lists = mvcc_has(m, LONG_LISTS);
+	rq->version = m->version;
 	for (u32 packed = 0; !ret && (r->left || !packed); packed++)
 		ret = packed == MVCC_PACK_MAX ? PBFT_MVCC_TOO_MANY_OPS : parse_request(rq, r, 0);
 	return ret;

@@ -20,11 +20,11 @@ int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
 	const bool has_range = mvcc_has(m, ROLES) && r->left;
 	struct mvcc_range range;
 	u64 resume = m->meta.compacted;
-	u32 version;
-	int ret = pbft_store_enabled_version(m->op->st, NULL, &version);
+	const int reports_full = pbft_state_has(m->op->st, FULL_STORE);
+	int ret = 0;
 
-	if (ret)
-		return ret;
+	if (reports_full < 0)
+		return reports_full;
 	if (has_range)
 		range = mvcc_get_range(r, m->key_max);
 	if (!mvcc_get_done(r))
@@ -37,7 +37,7 @@ int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
 	mvcc_put(m->out, m->meta.compacted, 8);
 	mvcc_put(m->out, m->op->st->used, 8);
 	mvcc_put(m->out, ret ? resume : 0, 8);
-	if (version >= PBFT_SINCE_FULL_STORE)
+	if (reports_full)
 		mvcc_put(m->out, mvcc_is_full(m), 1);
 	if (m->op->role)
 		mvcc_put(m->out, m->op->role->digest, 8);

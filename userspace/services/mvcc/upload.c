@@ -57,7 +57,7 @@ static int erase(struct mvcc *m, struct upload *u)
  */
 static int begin_upload(struct mvcc *m, struct upload *u)
 {
-	if (pbft_op_budget(m->op)->enforced)
+	if (pbft_batch_has(m->op->st, BUDGETS))
 		mvcc_count_work(m, u->stored.len / 64);
 	return erase(m, u);
 }

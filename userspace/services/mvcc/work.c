@@ -3,8 +3,8 @@
  * Limits the work of requests, so that a batch executes well within the cluster's Timeout.
  *
  * A RANGE, PUT, DELETE or TXN may do PBFT_REQUEST_WORK units. Once the budget is spent, it may do
- * only MVCC_SMALL_WORK. If it needs more, it is refused and its client retries it. From cluster
- * version 3 on, that budget belongs to the client's key (apply/budget.h), and before to the batch.
+ * only MVCC_SMALL_WORK. If it needs more, it is refused and its client retries it. That budget
+ * belongs to the client's key (apply/budget.h). Without the rule BUDGETS it belongs to the batch.
  */
 #include "mvcc.h"
 
@@ -15,6 +15,8 @@
 #define TICK_WORK	(32 * MVCC_DELETE)
 
 _Static_assert(DELETION_WORK < PBFT_REQUEST_WORK, "a request can delete that many keys at once");
+
+#define has_budgets(m)	pbft_batch_has((m)->op->st, BUDGETS)
 
 bool mvcc_batch_is_full(const struct mvcc *m)
 {
@@ -27,7 +29,7 @@ bool mvcc_budget_is_spent(const struct mvcc *m)
 {
 	const struct pbft_budget *b = pbft_op_budget(m->op);
 
-	return !m->op->read && (b->enforced ? pbft_budget_is_spent(b) : mvcc_batch_is_full(m));
+	return !m->op->read && (has_budgets(m) ? pbft_budget_is_spent(b) : mvcc_batch_is_full(m));
 }
 
 void mvcc_begin_request(struct mvcc *m)
@@ -37,7 +39,7 @@ void mvcc_begin_request(struct mvcc *m)
 	m->small = mvcc_budget_is_spent(m);
 	m->work = 0;
 	m->work_max = m->small ? MVCC_SMALL_WORK : PBFT_REQUEST_WORK;
-	if (m->small && pbft_op_budget(m->op)->enforced)
+	if (m->small && has_budgets(m))
 		m->work_max = min(m->work_max, m->allowance);
 	m->deleted = 0;
 	m->deleted_many = false;
@@ -48,7 +50,8 @@ void mvcc_begin_request(struct mvcc *m)
 void mvcc_begin_list(struct mvcc *m)
 {
 	const struct pbft_budget *b = pbft_op_budget(m->op);
-	const bool spent = mvcc_budget_is_spent(m) && (!b->enforced || pbft_budget_key_is_spent(b));
+	const bool spent = mvcc_budget_is_spent(m) &&
+			   (!has_budgets(m) || pbft_budget_key_is_spent(b));
 
 	m->work_max = spent ? MVCC_PAGE_WORK : PBFT_REQUEST_WORK;
 }
@@ -66,7 +69,7 @@ int mvcc_charge_work(struct mvcc *m, u32 work)
 
 int mvcc_charge_v3(struct mvcc *m, u32 work)
 {
-	return m->op->read || pbft_op_budget(m->op)->enforced ? mvcc_charge_work(m, work) : 0;
+	return m->op->read || has_budgets(m) ? mvcc_charge_work(m, work) : 0;
 }
 
 bool mvcc_is_large_deletion(const struct mvcc *m, u64 work)

@@ -108,7 +108,7 @@ int redis_clean(struct redis *r)
 {
 	struct names names;
 
-	r->has_dead = !pbft_budget_may_clean(pbft_op_budget(r->op));
+	r->has_dead = !pbft_batch_may_clean(r->op->st);
 	if (r->has_dead)
 		return 0;
 	return remove_stale(r, &names, &r->has_dead) ?: remove_elements(r, &names, &r->has_dead);
@@ -127,7 +127,7 @@ static int clean_up_to(struct redis *r, u64 writes, u64 bytes)
 	r->work_max = U64_MAX;
 	do {
 		ret = redis_clean(r);
-	} while (!ret && r->has_dead && pbft_budget_may_clean(pbft_op_budget(op)) &&
+	} while (!ret && r->has_dead && pbft_batch_may_clean(op->st) &&
 		 op->writes - first_write < writes && used - op->st->used < bytes);
 	pbft_op_cleaned(op, 0);
 	op->written = written;

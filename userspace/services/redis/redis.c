@@ -86,12 +86,11 @@ static int run(struct redis *r)
 	const struct command *c = find_command(r->argv[0]);
 
 	if (c && c->run == redis_cmd_info) {
-		u32 version;
-		const int err = pbft_store_enabled_version(r->op->st, NULL, &version);
+		const int has_info = pbft_state_has(r->op->st, SWEEPS);
 
-		if (err)
-			return err;
-		c = version >= PBFT_SINCE_SWEEPS ? c : NULL;
+		if (has_info < 0)
+			return has_info;
+		c = has_info ? c : NULL;
 	}
 	if (!c)
 		return redis_error(r, "ERR unknown command '%.*s'", (int)min(r->argv[0].len, 100u),
@@ -333,7 +332,7 @@ static u64 work_max(const struct redis *r)
 
 	if (r->op->read)
 		return READ_WORK;
-	if (!b->enforced || !b->work)
+	if (!pbft_batch_has(r->op->st, BUDGETS) || !b->work)
 		return U64_MAX;
 	return redis_work(r) + max_t(u64, left, SMALL_WORK + PBFT_WORK_PER_BYTE * r->op->len);
 }

@@ -64,7 +64,7 @@ struct redis {
 /* Does this ordered operation follow the rules of cluster version 6? */
 static inline bool redis_sweeps(const struct redis *r)
 {
-	return r->op->st->apply->version >= PBFT_SINCE_SWEEPS;
+	return pbft_batch_has(r->op->st, SWEEPS);
 }
 
 /* The commands of lib/ops/redis_commands.h, grouped by the file that implements them. */

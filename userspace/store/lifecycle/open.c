@@ -13,7 +13,9 @@
 #include "lib/netlink/control_socket.h"
 #include "lib/util/clock.h"
 #include "store/cache.h"
+#include "store/format.h"
 #include "store/offline.h"
+#include "store/origin.h"
 #include "store/replace/install.h"
 #include "store/space.h"
 #include "store/sums.h"
@@ -36,7 +38,7 @@ void pbft_boot_id(char out[40])
 	close(fd);
 }
 
-/* Releases before 0.4.0 have staged pages in a table, and refuse a database without it. */
+/* Release 0.5.0 refuses a database without this table, in which older ones have left pages. */
 static int empty_old_stage(struct pbft_store *st)
 {
 	const int rc = mdb_drop(st->txn, st->stage, 0);
@@ -79,17 +81,24 @@ static int open_dbis(struct pbft_store *st, bool create)
 	       open_optional(st, "keys", &st->keys);
 }
 
+/* The origin record shows the peers by which rules the log has begun (store/origin.h). */
+static int write_version(struct pbft_store *st)
+{
+	static const struct pbft_digest none;
+	const struct pbft_origin origin = { .id = pbft_origin_id(&none) };
+
+	return pbft_store_enable_version(st, PBFT_CLUSTER_VERSION_MAX) ?:
+	       pbft_store_set_origin(st, &origin);
+}
+
 static int write_fresh(struct pbft_store *st)
 {
-	u32 mid;
-	int err;
+	int err = pbft_store_write_identity(st);
 
-	st->summed = st->opts.summed;
-	err = pbft_store_write_identity(st);
-	pbft_tree_init(&st->tree, st->summed);
-	for (mid = 0; !err && mid < PBFT_TREE_MIDS; mid++)
+	pbft_tree_init(&st->tree);
+	for (u32 mid = 0; !err && mid < PBFT_TREE_MIDS; mid++)
 		err = pbft_store_write_tree(st, mid);
-	return err ?: pbft_store_write_name(st);
+	return err ?: pbft_store_write_name(st) ?: st->opts.converts ? 0 : write_version(st);
 }
 
 /* A tool opens a database without knowing its service, so go by the stored name. */
@@ -157,21 +166,26 @@ static bool is_fresh(struct pbft_store *st)
 
 static int load(struct pbft_store *st)
 {
-	const bool fresh = is_fresh(st);
+	bool fresh = is_fresh(st);
 	int err;
 
 	if (fresh && st->opts.read_only)
 		return pbft_store_refuse(st, -ENODATA, "there is no database");
-	err = pbft_store_begin(st);
-	if (!err)
-		err = open_dbis(st, fresh);
+	err = pbft_store_begin(st) ?: open_dbis(st, fresh) ?:
+	      fresh ? 0 : pbft_store_check_identity(st);
+	if (!err && !fresh && pbft_store_is_unused(st)) {
+		fresh = true;
+		err = st->opts.read_only ? pbft_store_refuse(st, -ENODATA, "the database is empty") :
+					   pbft_store_empty_tables(st);
+	}
 	if (!err)
 		err = fresh ? write_fresh(st) :
-			      pbft_store_check_identity(st) ?: finish_partial(st);
+		      pbft_format_is_old(st) ? pbft_store_too_old(st) : finish_partial(st);
 	err = err ?: load_paging(st);
 	if (!err && !fresh)
 		err = pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
-		      pbft_store_load_tree(st, NULL, &st->tree) ?: load_damage_mark(st);
+		      pbft_store_load_tree(st, NULL, &st->tree) ?: load_damage_mark(st) ?:
+		      pbft_store_check_version(st);
 	st->committed = st->head.seq;
 	/*
 	 * Read-only tools do not compute the state's size, because that may read the whole page
@@ -282,7 +296,7 @@ static bool is_daemons_file(const char *name)
 		".", "..", "lock.mdb", PBFT_MEMBERS_DIR, PBFT_STORE_LOCK, PBFT_CHECKPOINTS_FILE,
 		PBFT_CONTROL_FILE, PBFT_LAST_ERROR_FILE, PBFT_ACTIVITY_FILE, PBFT_LEASE_CLOCK_FILE,
 		PBFT_RETENTION_FILE, PBFT_FETCHED_FILE, PBFT_SUSPECT_FILE, PBFT_JOURNAL_FILE,
-		"lost+found",
+		PBFT_CONVERTING_FILE, PBFT_UNCONVERTED_FILE, "lost+found",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
@@ -296,7 +310,7 @@ static int probe_dir(struct pbft_store *st)
 {
 	const char *dir = st->opts.dir;
 	char other[NAME_MAX + 1] = "";
-	bool data = false;
+	bool data = false, converting = false;
 	struct dirent *e;
 	struct stat sb;
 	DIR *d = opendir(dir);
@@ -309,6 +323,7 @@ static int probe_dir(struct pbft_store *st)
 	if (!d)
 		return pbft_store_refuse(st, -errno, strerror(errno));
 	while ((e = readdir(d))) {
+		converting |= !strcmp(e->d_name, PBFT_CONVERTING_FILE);
 		if (!strcmp(e->d_name, "data.mdb"))
 			/* Treat an empty file as no database, because a power cut can leave one. */
 			data = fstatat(dirfd(d), e->d_name, &sb, 0) || sb.st_size;
@@ -316,6 +331,8 @@ static int probe_dir(struct pbft_store *st)
 			strcpy(other, e->d_name);
 	}
 	closedir(d);
+	if (converting && !st->opts.converts)
+		return pbft_store_refuse_converting(st);
 	if (data)
 		return 1;
 	if (other[0])
@@ -394,7 +411,7 @@ static int try_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 		st->opts.map_size = PBFT_STORE_MAP_DEFAULT;
 	st->limit = st->opts.map_size;
 	rc = pbft_store_explain(st, open_parts(st));
-	if (rc && opts->replaceable && (st->met_damage || rc == -EUCLEAN))
+	if (rc && rc != -EMEDIUMTYPE && opts->replaceable && (st->met_damage || rc == -EUCLEAN))
 		rc = (opts->read_only ? 0 : pbft_store_set_aside(st, st->err)) ?: -EUCLEAN;
 	if (rc) {
 		snprintf(err, errlen, "%s", st->err);

@@ -68,6 +68,18 @@ static int open_and_verify(const struct pbft_store_opts *opts, char *err, size_t
 	return rc;
 }
 
+static int open_only(const struct pbft_store_opts *opts, char *err, size_t errlen)
+{
+	struct pbft_store *st;
+	const int rc = pbft_store_open(&st, opts, err, errlen);
+
+	if (!rc)
+		pbft_store_close(st);
+	return rc;
+}
+
+typedef int check_fn(const struct pbft_store_opts *opts, char *err, size_t errlen);
+
 /* The result and error message that the child sends to its parent. */
 struct child_report {
 	int rc;
@@ -78,7 +90,7 @@ struct child_report {
  * Run in the child: verify the database and write the result to @fd. Close the parent's other
  * descriptors first, and die if the parent exits.
  */
-static void child(const struct pbft_store_opts *opts, int fd, pid_t parent)
+static void child(check_fn *check, const struct pbft_store_opts *opts, int fd, pid_t parent)
 {
 	struct child_report w = { 0 };
 	ssize_t n;
@@ -89,7 +101,7 @@ static void child(const struct pbft_store_opts *opts, int fd, pid_t parent)
 	if (fd > 3)
 		close_range(3, fd - 1, 0);
 	close_range(fd + 1, ~0U, 0);
-	w.rc = open_and_verify(opts, w.err, sizeof(w.err));
+	w.rc = check(opts, w.err, sizeof(w.err));
 	n = write(fd, &w, sizeof(w));
 	_exit(n != sizeof(w));
 }
@@ -128,7 +140,8 @@ static int report_child_exit(const struct pbft_store_opts *opts, int status, cha
 	return -ECHILD;
 }
 
-static int run(const struct pbft_store_opts *opts, const int fds[2], char *err, size_t errlen)
+static int run(check_fn *check, const struct pbft_store_opts *opts, const int fds[2], char *err,
+	       size_t errlen)
 {
 	const pid_t parent = getpid();
 	struct child_report w;
@@ -144,7 +157,7 @@ static int run(const struct pbft_store_opts *opts, const int fds[2], char *err, 
 		return n;
 	}
 	if (!pid)
-		child(opts, fds[1], parent);
+		child(check, opts, fds[1], parent);
 	close(fds[1]);
 	n = read_report(fds[0], opts->stop_fd, &w);
 	if (n == -EINTR)
@@ -162,8 +175,7 @@ static int run(const struct pbft_store_opts *opts, const int fds[2], char *err, 
 	return w.rc;
 }
 
-int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
-			size_t errlen)
+static int in_child(check_fn *check, const struct pbft_store_opts *opts, char *err, size_t errlen)
 {
 	const struct sigaction wait = { .sa_handler = SIG_DFL };
 	struct sigaction before;
@@ -176,10 +188,28 @@ int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
 	}
 	/* Reset SIGCHLD, because waitpid() cannot get a child's status if SIGCHLD is ignored. */
 	sigaction(SIGCHLD, &wait, &before);
-	rc = run(opts, fds, err, errlen);
+	rc = run(check, opts, fds, err, errlen);
 	sigaction(SIGCHLD, &before, NULL);
 	close(fds[0]);
+	return rc;
+}
+
+int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
+			size_t errlen)
+{
+	const int rc = in_child(open_and_verify, opts, err, errlen);
+
 	if (!rc && opts->replaceable)
 		pbft_store_set_suspect(opts->dir, false);
 	return rc;
+}
+
+bool pbft_store_needs_conversion(const struct pbft_store_opts *opts, char *err, size_t errlen)
+{
+	const struct pbft_store_opts ro = {
+		.dir = opts->dir, .map_size = opts->map_size, .advice = opts->advice,
+		.log_is_empty = opts->log_is_empty, .read_only = true, .no_snapshots = true,
+	};
+
+	return in_child(open_only, &ro, err, errlen) == -EMEDIUMTYPE;
 }

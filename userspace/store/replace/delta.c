@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include "store/page_reader.h"
-#include "store/page_reuse.h"
 
 /* One entry of a page's index: a key, with the length and digest of its value. */
 struct index_entry {
@@ -69,9 +68,7 @@ static const u8 *find(struct base *b, u32 page, const struct index_entry *e)
 	while (b->have && pbft_key_cmp(at->key, at->klen, e->key, e->klen) < 0)
 		base_next(b);
 	if (!b->have || at->vlen != e->vlen || pbft_key_cmp(at->key, at->klen, e->key, e->klen) ||
-	    (!pbft_known_entry(b->r.st, page, at, &vhash) &&
-	     pbft_page_entry_digest(page, at, &vhash)) ||
-	    !pbft_digest_eq(&vhash, &e->vhash))
+	    pbft_page_entry_digest(page, at, &vhash) || !pbft_digest_eq(&vhash, &e->vhash))
 		return NULL;
 	return at->value;
 }

@@ -9,9 +9,9 @@
 #include <malloc.h>
 #include <stdio.h>
 #include "store/changes.h"
+#include "store/format.h"
 #include "install.h"
 #include "store/page_reader.h"
-#include "store/page_reuse.h"
 #include "store/sums.h"
 
 /* Is the local @page undamaged and equal to @want? The page's digest must be up to date. */
@@ -140,22 +140,6 @@ static int clean_up(struct pbft_store *st)
 	return min(ret, 0);
 }
 
-/*
- * Switch to the target's state format. Every key-value page has a different digest in the two
- * formats, so a change of format replaces all of them.
- */
-static int adopt_format(struct pbft_install *in)
-{
-	struct pbft_store *st = in->st;
-
-	if (st->summed == pbft_tree_summed(in->target))
-		return 0;
-	st->summed = !st->summed;
-	memset(st->sound, 0, sizeof(st->sound));
-	pbft_sums_free(st);
-	return pbft_store_write_identity(st) ?: pbft_sums_erase(st);
-}
-
 static int install_pages(struct pbft_install *in)
 {
 	const struct pbft_tree *target = in->target;
@@ -176,7 +160,7 @@ static int install_pages(struct pbft_install *in)
 		if (base != PBFT_PATCH_NONE)
 			__set_bit(i, in->patched);
 	}
-	return adopt_format(in) ?: clean_up(st) ?: replace_pages(in);
+	return clean_up(st) ?: replace_pages(in);
 }
 
 /*
@@ -214,6 +198,18 @@ static int complete(struct pbft_install *in)
 	err = err ?: pbft_store_check_state(st) ?: pbft_install_complete(in);
 	st->head = in->head;
 	return err;
+}
+
+/*
+ * An empty state has the highest version, but its replica has not voted for that. If the fetched
+ * state has a lower version than the one @before, let the releases of that version open it.
+ */
+static int lower_format(struct pbft_store *st, u32 before)
+{
+	u32 version;
+	const int err = pbft_store_enabled_version(st, NULL, &version);
+
+	return err || version >= before ? err : pbft_format_set(st, version);
 }
 
 /* Mark the replaced pages as verified. */
@@ -262,9 +258,7 @@ static int resume_page(struct pbft_install *in, u32 page)
 int pbft_install_resume(struct pbft_store *st)
 {
 	struct pbft_tree *target = calloc(1, sizeof(*target));
-	struct pbft_install in = {
-		.st = st, .target = target, .was_summed = true, .partial = true, .resumed = true,
-	};
+	struct pbft_install in = { .st = st, .target = target, .partial = true, .resumed = true };
 	int err = !target ? pbft_store_no_memory(st, "a state") :
 			    pbft_stage_load(st, true) ?: pbft_install_load(&in, target) ?: pbft_sums_load(st);
 
@@ -320,6 +314,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	const u32 damaged = count_damaged(st);
 	struct pbft_log_head old;
 	struct pbft_digest root;
+	u32 version;
 	int err;
 
 	if (!before)
@@ -329,16 +324,15 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	 */
 	err = pbft_tentative_confirm(st) ?: pbft_store_commit_tree(st) ?: pbft_store_begin(st);
 	*before = st->tree;
-	in.was_summed = st->summed;
 	old = st->head;
 	if (!err) {
 		pbft_undo_stop(st);
-		err = install_pages(&in) ?: complete(&in) ?: pbft_store_checkpoint(st, &root);
+		err = pbft_store_enabled_version(st, NULL, &version) ?: install_pages(&in) ?:
+		      complete(&in) ?: lower_format(st, version) ?: pbft_store_checkpoint(st, &root);
 	}
 	if (err) {
 		abort_install(st, before);
 		st->head = old;
-		st->summed = in.was_summed;
 	} else {
 		note_installed(&in);
 		err = pbft_store_compute_usage(st);

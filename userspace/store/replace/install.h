@@ -14,8 +14,6 @@ struct pbft_install {
 	DECLARE_BITMAP(patched, PBFT_TREE_PAGES);	/* the pages to patch after that */
 	u64 old_bytes;		/* bytes of LMDB leaf pages that the old state occupies */
 	u64 records, bytes;	/* how much the open transaction has written */
-	/* The old state's digest uses homomorphic hashes (state format 2). */
-	bool was_summed;
 	/* Part of the fetched state is committed, so the old state is lost. */
 	bool partial;
 	bool resumed;		/* an earlier attempt has committed that part */

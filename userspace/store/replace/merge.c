@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include "install.h"
 #include "store/page_reader.h"
-#include "store/page_reuse.h"
 #include "store/sums.h"
 
 /* Iterates over the old and the fetched entries of one page. A NULL key marks the end. */
@@ -33,16 +32,6 @@ static const struct pbft_page_entry *first(const struct stream *s)
 	return compare(&s->old, &s->new) < 0 ? &s->old : &s->new;
 }
 
-/* Only state format 1 has digests in the page index. Ignore them if either state has format 2. */
-static int walk_old(struct pbft_install *in, u32 page, struct pbft_leaf_walk *w)
-{
-	const struct pbft_store_view view = {
-		.txn = in->st->txn, .summed = in->was_summed || in->st->summed,
-	};
-
-	return pbft_walk_start(in->st, &view, page, w);
-}
-
 static struct pbft_page_entry entry_at(const struct pbft_leaf_walk *w)
 {
 	return (struct pbft_page_entry){ .key = (u8 *)w->key.mv_data + 2, .klen = w->key.mv_size - 2 };
@@ -56,7 +45,7 @@ static int next_old(struct pbft_install *in, struct stream *s)
 {
 	struct pbft_page_entry e = { 0 };
 	struct pbft_leaf_walk w;
-	int ret = walk_old(in, s->page, &w);
+	int ret = pbft_walk_start(in->st, NULL, s->page, &w);
 
 	if (ret)
 		return ret;
@@ -93,7 +82,7 @@ static bool old_keys_are_valid(struct pbft_install *in, u32 page)
 	struct pbft_leaf_walk w;
 	int ret;
 
-	if (test_bit(page, st->damaged) || walk_old(in, page, &w))
+	if (test_bit(page, st->damaged) || pbft_walk_start(in->st, NULL, page, &w))
 		return false;
 	for (; (ret = pbft_walk_next(st, &w)) > 0; last = e) {
 		e = entry_at(&w);
@@ -133,11 +122,11 @@ static int delete_old(struct pbft_install *in, struct stream *s)
 }
 
 /*
- * Write an entry in state format 2, in which a page's hash is the sum of its entries' hashes. Add
- * the entry to that sum even if it is unchanged. The sum is rebuilt from all entries, because a
- * wrong sum may be the reason why the page is replaced.
+ * Write the stream's next fetched entry, and add it to the page's hash even if it is unchanged. The
+ * hash is rebuilt from all entries, because a wrong one may be the reason why the page is replaced.
+ * The root digest then also reveals if the disk has corrupted the entry since it was verified.
  */
-static int write_summed(struct pbft_install *in, struct stream *s)
+static int write_new(struct pbft_install *in, struct stream *s)
 {
 	const struct pbft_page_entry *e = &s->new;
 	struct pbft_store *st = in->st;
@@ -154,22 +143,6 @@ static int write_summed(struct pbft_install *in, struct stream *s)
 		return 0;
 	return pbft_page_install_entry(st, s->page, e) ?:
 	       pbft_install_changed(in, 1, 2 * e->klen + e->vlen);
-}
-
-/*
- * Write the stream's next fetched entry. The disk may have corrupted it since it was verified, so
- * its value is hashed again, and the root digest reveals any change.
- */
-static int write_new(struct pbft_install *in, struct stream *s)
-{
-	struct pbft_digest known;
-
-	if (in->st->summed)
-		return write_summed(in, s);
-	if (pbft_known_entry(in->st, s->page, &s->new, &known))
-		return 0;
-	return pbft_page_install_entry(in->st, s->page, &s->new) ?:
-	       pbft_install_changed(in, 1, 2 * s->new.klen + s->new.vlen);
 }
 
 static int step(struct pbft_install *in, struct stream *s)

@@ -28,7 +28,7 @@ void pbft_patches_free(struct pbft_store *st)
 
 static bool is_usable(const struct pbft_store *st, u32 page)
 {
-	return st->summed && page < PBFT_TREE_SPACE_PAGES && !test_bit(page, st->dirty) &&
+	return page < PBFT_TREE_SPACE_PAGES && !test_bit(page, st->dirty) &&
 	       !test_bit(page, st->damaged);
 }
 
@@ -253,7 +253,7 @@ static int open_base(struct update *u)
 	u->patch.base = PBFT_PATCH_LOCAL;
 	u->patch.from = st->tree.page[u->page];
 	err = pbft_sums_has(st, u->page) ? 0 :
-	      pbft_store_begin(st) ?: pbft_page_summed(st, u->page, &u->patch.to);
+	      pbft_store_begin(st) ?: pbft_page_current(st, u->page, &u->patch.to);
 	if (!err)
 		u->patch.sum = *pbft_sums_get(st, u->page);
 	return err;

@@ -134,13 +134,13 @@ void pbft_tree_build(struct pbft_tree *t, const bool changed[PBFT_TREE_MIDS])
 				pbft_tree_build_node(t, level, i);
 }
 
-void pbft_tree_init(struct pbft_tree *t, bool summed)
+void pbft_tree_init(struct pbft_tree *t)
 {
 	struct pbft_page_sum sum = { 0 };
 	u32 i;
 
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
-		pbft_page_sum_start(&sum, i, summed);
+		pbft_page_sum_start(&sum, i, true);
 		pbft_page_sum_done(&sum, &t->page[i]);
 	}
 	pbft_page_sum_free(&sum);

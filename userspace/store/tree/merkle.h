@@ -15,9 +15,9 @@
  * of every node before it receives the node. The tree depends only on the entries.
  * Documentation/internals/state-transfer.rst specifies it byte for byte.
  *
- * The state format determines how a page's digest is computed. Format 1 hashes the list of the
- * page's entries. Format 2 derives the digest of a key-value page from a homomorphic hash
- * (lthash.h), which a write updates in constant time. Such a page is called "summed".
+ * The digest of a key-value page derives from a homomorphic hash (lthash.h), which a write updates
+ * in constant time. Such a page is called "summed". A page of sessions has a flat hash of the list
+ * of its entries. So have all pages in state format 1, which old snapshot files may have.
  */
 #ifndef PBFT_STORE_MERKLE_H
 #define PBFT_STORE_MERKLE_H
@@ -69,7 +69,7 @@ struct pbft_tree_child {
 	__le64 size;
 	/*
 	 * For a page, the size of its list of keys and value digests. The top bit is set if the
-	 * page's digest is computed from a homomorphic hash (state format 2).
+	 * page's digest is computed from a homomorphic hash.
 	 */
 	__le64 index;
 } __packed __aligned(8);
@@ -113,8 +113,8 @@ void pbft_tree_build(struct pbft_tree *t, const bool changed[PBFT_TREE_MIDS]);
 /* Recompute a single interior node. */
 void pbft_tree_build_node(struct pbft_tree *t, u32 level, u32 index);
 
-/* Initialize @t as the tree of an empty state, in state format 2 if @summed. */
-void pbft_tree_init(struct pbft_tree *t, bool summed);
+/* Initialize @t as the tree of an empty state. */
+void pbft_tree_init(struct pbft_tree *t);
 
 static inline bool pbft_tree_summed(const struct pbft_tree *t)
 {
@@ -152,7 +152,7 @@ static inline enum pbft_tree_space pbft_tree_page_space(u32 page)
 	return page / PBFT_TREE_SPACE_PAGES;
 }
 
-/* The homomorphic hash and sizes of a page in state format 2. All zero for an empty page. */
+/* The homomorphic hash and sizes of a page of keys. All zero for an empty page. */
 struct pbft_summed {
 	struct pbft_lthash hash;
 	/* The sizes of the page's encoding, and of its list of keys and value digests. */
@@ -187,8 +187,8 @@ struct pbft_page_sum {
 };
 
 /*
- * Start computing the digest of @page, reusing the buffer in @s. @summed selects the incremental
- * page hash of state format 2. It is ignored for pages that hold client sessions.
+ * Start computing the digest of @page, reusing the buffer in @s. Unless @summed, even a page of
+ * keys gets the flat hash.
  */
 void pbft_page_sum_start(struct pbft_page_sum *s, u32 page, bool summed);
 void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
@@ -202,7 +202,7 @@ void pbft_page_sum_free(struct pbft_page_sum *s);
  * NULL if it has become too large to be kept.
  */
 const u8 *pbft_page_sum_index(const struct pbft_page_sum *s, u64 *len);
-/* Does the untrusted @index of @page match the digest in @want? For state format 1 only. */
+/* Does the untrusted @index of @page match the digest in @want? It must not be summed. */
 bool pbft_page_index_ok(u32 page, const struct pbft_tree_node *want,
 			const void *index, u64 len);
 

@@ -27,15 +27,14 @@ static int check_page(struct pbft_store *st, u32 page)
 	if (bad <= 0)
 		return bad;
 	/* If either the entries or their stored digests are right, one differs from the other. */
-	if (bad == (PBFT_SCRUB_BYTES | PBFT_SCRUB_DIGESTS) || (st->summed && !session))
+	if (bad == (PBFT_SCRUB_BYTES | PBFT_SCRUB_DIGESTS) || !session)
 		return pbft_store_damaged(st, "a page does not match its digest");
-	return pbft_store_damaged(st, session ? "a reply does not match its digest" :
-						"a value does not match its digest");
+	return pbft_store_damaged(st, "a reply does not match its digest");
 }
 
 /*
- * Verify those pages of snapshot @s that differ from the current state's. Where values have stored
- * digests, those suffice: a repair cannot reach a damaged value that was overwritten since.
+ * Verify those pages of snapshot @s that differ from the current state's. Replies have stored
+ * digests, which suffice: a repair cannot reach a damaged reply that was overwritten since.
  */
 static int check_snapshot(struct pbft_store *st, const struct pbft_snapshot *s)
 {
@@ -146,7 +145,7 @@ int pbft_store_verify_recent(struct pbft_store *st)
 	if (err || st->n_snapshots < 2)
 		return err ?: pbft_store_verify(st);
 	old = st->snapshots[st->n_snapshots - 2];
-	err = st->summed ? verify_changes(st, old, good) : 0;
+	err = verify_changes(st, old, good);
 	for (u32 i = 0; !err && i < PBFT_TREE_PAGES; i++)
 		if (!test_bit(i, good) &&
 		    (test_bit(i, st->dirty) ||

@@ -52,7 +52,7 @@ static int check_bytes(struct pbft_store *st, const struct pbft_store_view *v, u
 {
 	struct pbft_page_sum sum = { 0 };
 	struct pbft_page_reader r;
-	const int err = pbft_page_open(&r, st, v, page) ?: pbft_page_check(&r, want, &sum, NULL);
+	const int err = pbft_page_open(&r, st, v, page) ?: pbft_page_check(&r, want, &sum);
 
 	*bytes = sum.size;
 	pbft_page_close(&r);
@@ -108,7 +108,7 @@ int pbft_scrub_entries(struct pbft_store *st, const struct pbft_store_view *v, u
 		       const struct pbft_tree_node *want, u64 *bytes)
 {
 	const int bad = damage_of(st, check_bytes(st, v, page, want, bytes), PBFT_SCRUB_BYTES);
-	/* Only state format 1 stores a digest for each value, so format 2 has none to check. */
+	/* Only replies are stored with their digests, so a page of keys has none to check. */
 	const int more = bad < 0 || want->summed ? 0 : pbft_scrub_digests(st, v, page, want);
 
 	return more < 0 ? more : bad | more;
@@ -167,14 +167,11 @@ static void suspect(void *arg, u32 page, bool repaired)
 static int open_state(struct pbft_scrub_pass *p)
 {
 	struct pbft_store *st = &p->reader;
-	int err;
 
 	memset(st->dirty, 0, sizeof(st->dirty));
-	err = pbft_store_open_txn(st) ?: pbft_store_check_complete(st) ?:
-	      pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
-	      pbft_store_load_tree(st, NULL, &st->tree);
-	st->summed = pbft_tree_summed(&st->tree);
-	return err;
+	return pbft_store_open_txn(st) ?: pbft_store_check_complete(st) ?:
+	       pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
+	       pbft_store_load_tree(st, NULL, &st->tree);
 }
 
 static int check_next(struct pbft_scrub_pass *p)

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include "store/page_reader.h"
 #include "scrub.h"
-#include "store/sums.h"
 
 struct repair {
 	struct pbft_store *st;
@@ -64,21 +63,16 @@ static int put_if_wrong(const struct repair *r, const struct record *rec, MDB_db
 
 static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 {
-	const size_t llen = pbft_leaf_len(r->st);
 	struct record value, index;
-	struct pbft_digest vhash;
-	struct pbft_leaf leaf = { .vlen = cpu_to_le32(e->vlen) };
 	struct pbft_leaf_key lk;
 	int err;
 
-	pbft_value_digest(&vhash, e->value, e->vlen);
-	memcpy(leaf.vhash, vhash.b, sizeof(leaf.vhash));
 	pbft_leaf_key(&lk, r->page, e->key, e->klen);
 	err = compare_record(r, r->st->kv, e->key, e->klen, e->value, e->vlen, &value) ?:
-	      compare_record(r, r->st->leaf, lk.b, lk.len, &leaf, llen, &index);
+	      compare_record(r, r->st->leaf, lk.b, lk.len, "", 0, &index);
 	if (err)
 		return err;
-	index.right |= r->st->summed && index.at_head;
+	index.right = index.at_head;
 	/*
 	 * Skip a key that was written or deleted after the snapshot, because the peer's copy is out
 	 * of date. A key was written if its value or its page index entry differs from the
@@ -88,7 +82,7 @@ static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 			  (!value.at_head && !index.at_head)))
 		return 0;
 	return put_if_wrong(r, &value, r->st->kv, e->key, e->klen, e->value, e->vlen) ?:
-	       put_if_wrong(r, &index, r->st->leaf, lk.b, lk.len, &leaf, llen);
+	       put_if_wrong(r, &index, r->st->leaf, lk.b, lk.len, "", 0);
 }
 
 /* ---- a session and its replies ---------------------------------------------------------- */
@@ -298,13 +292,6 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 	if (ret)
 		return ret;
 	r.whole = unchanged(st, s, page);
-	/*
-	 * A store in state format 1 may have computed this page's homomorphic hash in advance, for
-	 * the migration to format 2 (sums.h). Drop that hash, because it may have been computed
-	 * from damaged data.
-	 */
-	if (!st->summed)
-		pbft_sums_invalidate(st, page);
 	ret = drop_extra(&r, data, len) ?: repair_entries(&r, data, len) ?:
 	      write_node(st, page);
 	if (!ret)
