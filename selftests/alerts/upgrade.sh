@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# An upgrade from the previous release, or from $RELEASE, raises nothing. Each upgraded replica has
+# An upgrade from the previous release raises nothing. Each upgraded replica has
 # fallen behind, and fetches large pages from peers of both releases. The rules have their real durations.
 # shellcheck source=selftests/alerts/lib.sh disable=SC2119,SC2317 # no options; called by name
 . "${0%/*}/lib.sh"
@@ -15,7 +15,7 @@ upgrade()
 	serve "$1" && votes 0 1 2 3 && has_fetched "$1"
 }
 
-build_release "${RELEASE:-previous}" pbftctl || skip_all "this tree has no history"
+build_release previous pbftctl || skip_all "this tree has no history"
 PATH=$old:$PATH value=$(printf '%8000s' v)
 init_cluster
 for n in 0 1 2 3; do serve $n; done

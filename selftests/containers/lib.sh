@@ -62,10 +62,10 @@ a_pod_of()
 show_logs() { tail -n 15 events kubelet.log proxy.log logs/* | cut -c 1-250 | sed 's/^/# /'; }
 give_up() { show_logs; bail "$1"; }
 
-# turn_to TITLE [PAGE]: go on with the first command after this heading
+# turn_to TITLE: go on with the first command after this heading
 turn_to()
 {
-	sed -n "/^$1\$/,\$p" "Documentation/${2:-operate/containers.rst}" | commands_in >commands
+	sed -n "/^$1\$/,\$p" Documentation/operate/containers.rst | commands_in >commands
 	exec 3<commands
 }
 

@@ -3,7 +3,7 @@ progs += cut-pbftd
 cut-pbftd-src = selftests/members/cut.c
 
 .PHONY: check-upgrade
-## check-upgrade: upgrade four VMs under load from the previous release, or from RELEASE
+## check-upgrade: upgrade four VMs under load from the previous release
 check-upgrade:
 	scripts/deps.sh build vm
 	$(MAKE) -s -j$(shell nproc) userspace modules

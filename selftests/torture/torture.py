@@ -24,9 +24,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "userspace/python")
 
 from torturelib import plan, sandbox            # noqa: E402
 from torturelib.common import (BUILD, LIBRARY, PROGRAMS, RESULTS, TOP,  # noqa: E402
-                               release_programs, releases)
+                               previous_release)
 
-OLD_RELEASE = "0.1.0b"
 UNDER_TEST = "pbftd", "pbftctl", "pbft-kv", "pbft-etcd", "pbft-redis", "pbft-service"
 REPEATED = "it passes only when repeated, and counts as failed until the code changes"
 
@@ -47,7 +46,7 @@ def parse_arguments() -> argparse.Namespace:
                         help="seeds that run side by side (three for each processor)")
     parser.add_argument("--kernel", action="store_true", help="kernel replicas, in a VM")
     parser.add_argument("--old", type=Path, default=os.environ.get("PBFT_OLD_BIN"), metavar="DIR",
-                        help=f"the programs of release {OLD_RELEASE} ($PBFT_OLD_BIN, or built "
+                        help="the programs of the previous release ($PBFT_OLD_BIN, or built "
                              "from the git history)")
     parser.add_argument("--all-pairs", action="store_true",
                         help="fail unless every pair of compatible features was exercised")
@@ -63,9 +62,10 @@ def parse_arguments() -> argparse.Namespace:
     return options
 
 
-def build_release(version: str) -> Optional[Path]:
-    """Build a release, and return the directory of its programs, or None if git lacks it."""
-    commit, programs = releases()[version], release_programs(version)
+def build_release() -> Optional[Path]:
+    """Build the previous release. Return the directory of its programs, or None if git lacks it."""
+    commit = previous_release()
+    programs = BUILD / f"release-{commit}/build/bin"
     if subprocess.run(["sh", "-c", f"git -c 'safe.directory=*' cat-file -e {commit}"],
                       cwd=TOP, capture_output=True, check=False).returncode:
         return None
@@ -140,24 +140,17 @@ def report_coverage(results: list[sandbox.Result], skipped: list[str], required:
 
 def run_seeds(options: argparse.Namespace, seeds: range) -> bool:
     arguments = [f"--patience={options.patience}"]
-    skipped = ["old-release"]
-    if options.kernel:
-        print(f"# release {OLD_RELEASE} does not run in the VM: its seeds use current replicas")
-    elif any("old-release" in plan.make(seed) for seed in seeds):
-        if old := options.old or build_release(OLD_RELEASE):
+    skipped = ["old-release", "upgrade"]
+    if any("old-release" in made or "upgrade" in made or "upgrade" in made.events
+           for made in map(plan.make, seeds)):
+        if not options.kernel and (old := options.old or build_release()):
             arguments.append(f"--old={old.resolve()}")
             skipped = []
         else:
-            print(f"# the git history lacks {OLD_RELEASE}: its seeds use current replicas")
-    plans = list(map(plan.make, seeds))
+            print("# the previous release is not available here: its seeds use current replicas")
     if options.kernel or not shutil.which("etcd"):
         print("# etcd is not available here: the events import and upgrade are left out")
         skipped.append("import")
-    for release in sorted({made.release for made in plans if "upgrade" in made}
-                          | {plan.LAST_RELEASE for made in plans if "upgrade" in made.events}):
-        if options.kernel or not build_release(release):
-            print(f"# release {release} is not available here: no seed upgrades from it")
-            skipped.append("upgrade")
     print(f"1..{len(seeds) + options.all_pairs}", flush=True)
     digest_of_code(options.kernel)      # before a build can replace the programs
     run = sandbox.in_vm if options.kernel else sandbox.in_namespaces

@@ -15,7 +15,7 @@ from .common import PROGRAMS, VERSIONS, Failure
 from .damage import damage  # noqa: F401
 from .jobs import Jobs
 from .machine import Machine
-from .maintenance import EXIT_TIMEOUT, await_ready, rolling_restart
+from .maintenance import await_ready, rolling_restart
 from .maintenance import hand_over, snapshot  # noqa: F401
 from .monitor import Monitor
 from .plan import INIT
@@ -24,6 +24,7 @@ from .transfer import transfer  # noqa: F401
 # Given the current members, returns the arguments for "pbftctl change", or None if no change is
 # needed any more.
 Steps = Callable[[Members], Optional[list[str]]]
+EXIT_TIMEOUT = 3        # pbftctl's exit status after a timeout
 LOSSY_SECONDS = 30
 ID_LEASE_SECONDS = 30   # for how long the replicas reserve a client id for one machine
 
@@ -178,10 +179,9 @@ def stop(monitor: Monitor, machine: Machine, rng: random.Random) -> None:
 def local_options(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     """Restart one machine after the other with other options, and upgrade some."""
     cluster = monitor.cluster
-    # Replicas of the old release diverge in a full store if their --map-size differs.
     if "full-store" not in cluster.plan:
         cluster.map_size = rng.choice((32, 64, 1024)) << 10
-    elif all(machine.programs == PROGRAMS for machine in cluster.machines):
+    else:
         cluster.map_size = rng.choice([size for size in FULL_SIZES if size != cluster.map_size])
     for machine in rng.sample(cluster.machines, len(cluster.machines)):
         cluster.choose_options(machine, rng)
@@ -195,37 +195,14 @@ def local_options(monitor: Monitor, rng: random.Random, impaired: set[Machine]) 
         monitor.progress(4)
 
 
-def migration(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
-    """Upgrade one machine after the other, and let each vote for state format 2."""
-    machines = monitor.cluster.machines
-    # Skip the migration if an impaired machine runs the old release. That machine cannot be
-    # upgraded now, and might return as a voter after the switch to format 2.
-    if any(machine.programs != PROGRAMS for machine in impaired):
-        return
-    for machine in rng.sample(machines, len(machines)):
-        machine.migrates = True
-        if machine in impaired:
-            continue
-        stop(monitor, machine, rng)
-        machine.programs = PROGRAMS
-        monitor.log(f"{machine} restarts with --migrate")
-        machine.start()
-        monitor.progress(4)
-
-    def has_switched() -> bool:
-        return any("switched to state format 2" in machine.log.read_text(errors="replace")
-                   for machine in machines)
-
-    # Wait for the switch only if all machines were restarted. If not, it may happen at any later
-    # time, during other faults.
-    if not impaired:
-        monitor.wait("the switch to state format 2", has_switched, 0.2)
-
-
 def upgrade(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
-    """Upgrade one machine after the other. A killed one is upgraded when it returns."""
+    """Upgrade one machine after the other. A killed one is upgraded when it returns.
+
+    With the feature "old-release", some keep the previous release.
+    """
     voters = monitor.members().voters
-    for machine in rng.sample(voters, len(voters)):
+    count = rng.randrange(1, len(voters)) if monitor.cluster.mixed else len(voters)
+    for machine in rng.sample(voters, count):
         machine.programs = PROGRAMS
         if machine in impaired:
             continue
@@ -236,8 +213,21 @@ def upgrade(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> Non
         monitor.progress(8)
 
 
-def await_version(monitor: Monitor) -> None:
-    version = re.findall(r"#define PBFT_CLUSTER_VERSION_MAX (\d+)", VERSIONS.read_text("utf-8"))[0]
+def upgrade_standbys(monitor: Monitor) -> None:
+    """An old standby could not become a voter once the voters have enabled the next version."""
+    voters = monitor.members().voters
+    for machine in monitor.cluster.machines:
+        if machine.programs != PROGRAMS and machine not in voters and machine.running:
+            monitor.log(f"{machine} is upgraded")
+            machine.kill()
+            machine.programs = PROGRAMS
+            machine.start()
+
+
+def await_version(monitor: Monitor, previous: bool = False) -> None:
+    """Wait until the voters have enabled the cluster version of this release or the previous one."""
+    top = re.findall(r"#define PBFT_CLUSTER_VERSION_MAX (\d+)", VERSIONS.read_text("utf-8"))[0]
+    version = int(top) - previous
     monitor.wait(f"cluster version {version}", lambda: any(
         f"the cluster version is now {version}" in machine.log.read_text(errors="replace")
         for machine in monitor.cluster.machines if machine not in monitor.cluster.ended), 0.2)

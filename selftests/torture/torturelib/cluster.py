@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from .common import HELPERS, PORT, PROGRAMS, Failure, release_programs
+from .common import HELPERS, PORT, PROGRAMS, Failure
 from .machine import Machine
 from .network import Network
 from .plan import INIT, Plan
@@ -59,21 +59,21 @@ class Cluster:
                          for i in range(voters + ("administrators" in plan and INIT not in plan))]
         self.ended: set[Machine] = set()        # the machines of clusters before a restore
         self.network = Network(self.machines)
+        self.old_release = old_release
         self.mixed = "old-release" in plan and old_release is not None
-        if self.mixed and old_release:
-            for machine in rng.sample(self.machines[:voters], rng.randrange(1, voters)):
-                machine.programs = old_release
-        self._released = release_programs(plan.release)
-        self.upgrades = "upgrade" in plan and not kernel and self._released.exists()
+        self.upgrades = "upgrade" in plan and old_release is not None
+        first = old_release if old_release and (self.mixed or self.upgrades) else PROGRAMS
         if kernel:
             for machine in rng.sample(self.machines, rng.randint(voters - 1, len(self.machines))):
                 machine.in_kernel = True
         self.map_size = rng.choice(FULL_SIZES[:2]) if "full-store" in plan else 64 << 10
         if INIT in plan:
-            self._found(self._released if self.upgrades else PROGRAMS)
+            self._found(first)
         else:
             for machine in self.machines:
                 self.choose_options(machine, rng)
+            for machine in self.machines[:voters]:
+                machine.programs = first
             self._configure(self.machines[:voters], rng, slow=kernel)
         settings = json.loads(output_of("check", CONF, "--json"))
         self.timeout: float = settings["timeout"] / 10**9
@@ -151,7 +151,7 @@ class Cluster:
             settings.update({"Encrypt": "yes", "Mac": "hmac(sha256)"})
         else:
             settings.update({"Encrypt": "no", "Mac": "siphash128"})
-        if "state-format-2" in plan:
+        if self.mixed:      # the previous release needs this for its cluster version
             settings["StateFormat"] = 2
         output_of("genconf", "--keys", "keys", "--clients", f"{ADMIN_CLIENT}-{FAULTY_CLIENT}",
                   "--replica", ",".join(f"{i}={m.endpoint}" for i, m in enumerate(voters)),

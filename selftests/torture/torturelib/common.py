@@ -22,15 +22,10 @@ class Failure(Exception):
     """The cluster has violated one of its guarantees."""
 
 
-def releases() -> dict[str, str]:
-    """Return the commit of each release by its version, newest first."""
+def previous_release() -> str:
+    """Return the commit of the previous release."""
     lines = (TOP / "selftests/released/releases").read_text("ascii").splitlines()
-    return dict(line.split() for line in lines if line[:1].isdigit())
-
-
-def release_programs(version: str) -> Path:
-    """Return the directory in which torture.py builds the programs of an earlier release."""
-    return BUILD / f"release-{releases()[version]}/build/bin"
+    return next(line.split()[1] for line in lines if line[:1].isdigit())
 
 
 def python_files() -> list[str]:

@@ -8,7 +8,6 @@ Wiped and Byzantine replicas never exceed it.
 import errno
 import random
 import signal
-import time
 from collections.abc import Callable
 
 from . import actions, slowness
@@ -21,11 +20,6 @@ from .monitor import Monitor
 from .plan import INIT, Episode
 
 YEAR = 365 * 86400
-# A replica of the old release counts as faulty if it was away for 30 seconds or more. The others
-# have then begun to vote on the store's size limit, which the old release does not understand
-# (store-limit.rst). The test applies this slightly lower threshold, in seconds, which only a slow
-# run reaches.
-OLD_RELEASE_ABSENCE = 25
 
 
 class Faults:
@@ -37,7 +31,6 @@ class Faults:
         self.unreachable: set[Machine] = set()
         self.exercised: set[str] = set()
         self._injecting: list[tuple[str, Machine, int]] = []
-        self._began = time.monotonic()
         self._slow: list[tuple[str, Machine, int]] = []
         self._checks: list[Callable[[], None]] = []
         self._undo: list[Callable[[], None]] = []
@@ -71,9 +64,6 @@ class Faults:
         self.monitor.log("the faults end")
         self.cluster.network.heal()
         self.cluster.step_clocks(0)
-        if time.monotonic() - self._began > OLD_RELEASE_ABSENCE:
-            for machine in self.impaired:
-                machine.byzantine |= machine.programs != PROGRAMS
         for machine in self.cluster.machines:
             control = machine.injector
             control.disk_rate = control.alloc_rate = control.stale_rate = 0
@@ -160,11 +150,6 @@ class Faults:
 
     def clock(self) -> None:
         offset = self.rng.choice((-1, 1)) * self.rng.choice((2, 3600, YEAR))
-        # In the crash model, a replica of the old release accepts any time that a NEW-VIEW carries,
-        # so it forms a quorum with a replica whose clock is ahead. Set the clock back instead.
-        if (offset > CLOCK_SKEW and "crash" in self.cluster.plan
-                and any(machine.programs != PROGRAMS for machine in self.cluster.machines)):
-            offset = -offset
         self._victim(f"the clock is off by {offset} s").injector.clock_offset = offset
 
     def _count_injections(self, name: str, machine: Machine) -> None:
@@ -202,10 +187,8 @@ class Faults:
         self._undo.append(client.stop)
 
     def allocation(self) -> None:
-        # Spare replicas of the old release, which mistake a failed allocation in libcrypto for a
-        # bad signature, and diverge.
         rate = self.rng.choice((ALWAYS // 50, ALWAYS // 500))
-        victim = self._victim(f"{rate} ppm of allocations fail", lambda m: m.programs == PROGRAMS)
+        victim = self._victim(f"{rate} ppm of allocations fail")
         self._count_injections("allocation", victim)
         victim.injector.alloc_rate = rate
 

@@ -51,7 +51,6 @@ class Machine:
         self.options: list[str] = []
         self.byzantine = False      # it has been Byzantine, so its digests are not checked
         self.forger = ""            # a Byzantine build of pbftd to run from the next start on
-        self.migrates = False       # pass --migrate (to state format 2) from the next start on
         self.paused = False
         self.retired = False        # another machine has replaced it, so it never starts again
         self.starts = 0
@@ -105,10 +104,8 @@ class Machine:
             return
         self.starts += 1
         self.injector.seed = self._rng.getrandbits(63)
-        probes = ["--metrics", f"{self.address}:{METRICS_PORT}"]
         self.spawn([*self._command_line(genesis), *self.options,
-                    *(probes if self.programs == PROGRAMS else []),
-                    *(["--migrate"] if self.migrates else [])],
+                    "--metrics", f"{self.address}:{METRICS_PORT}"],
                    LD_PRELOAD=str(HELPERS / "torture-inject.so"),
                    TORTURE_CONTROL=self.injector.path)
 

@@ -13,7 +13,6 @@ from .common import PROGRAMS, Failure
 from .machine import Machine
 from .monitor import Monitor
 
-EXIT_TIMEOUT = 3    # pbftctl's exit status after a timeout
 READY_SECONDS = 10  # for how long a rollout waits while a fault may keep a voter from being ready
 
 
@@ -36,7 +35,7 @@ def hand_over(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> N
     A fault may prevent such a hand-over, but clients must be served in any case.
     """
     for machine in monitor.members().voters:
-        if machine in impaired or machine.programs != PROGRAMS:
+        if machine in impaired:
             continue
         if rng.random() < 0.5:
             _, text = monitor.run_pbftctl("step-down", _name(machine))
@@ -75,25 +74,20 @@ def rolling_restart(monitor: Monitor, rng: random.Random, impaired: set[Machine]
         if machine in impaired:
             continue
         _shut_down(monitor, machine)
-        if not monitor.cluster.mixed and not _is_disturbed(monitor, impaired):
+        if not _is_disturbed(monitor, impaired):
             monitor.progress(2)     # the others were ready, so they must serve without this one
         machine.start()
-        if monitor.cluster.mixed:
-            # The old release has no probes.
-            monitor.run_pbftctl("wait", _name(machine), "--active", "--voting", "--synced",
-                                "--timeout", str(READY_SECONDS))
-            if impaired:
-                monitor.progress(3)
-        elif not await_ready(monitor, machine, impaired):
+        if not await_ready(monitor, machine, impaired):
             monitor.log(f"the rolling restart ends at {machine}")
             return
 
 
-def _check_restore(snapshot_id: str, migrated: bool) -> None:
+def _check_restore(snapshot_id: str) -> None:
     """Restore the saved snapshot, and check that the database is intact and has all its records."""
-    # A migration leaves the cluster file alone, and state format 1 has shorter keys for events.
-    settings = "Id = 1\nStateFormat = 2" if migrated else "Id = 1"
-    Path("restored.conf").write_text(re.sub(r"(?m)^Id = 0x.*", settings, Path(CONF).read_text()))
+    # The file of a later epoch has no Encrypt line for plaintext, but a restore needs one.
+    text = Path(CONF).read_text()
+    settings = "Id = 1" if "\nEncrypt" in text else "Id = 1\nEncrypt = no"
+    Path("restored.conf").write_text(re.sub(r"(?m)^Id = 0x.*", settings, text))
     shutil.rmtree("restored.db", ignore_errors=True)
     restored = json.loads(output_of("snapshot", "restore", "snapshot", "-c", "restored.conf",
                                     "--db", "restored.db", "--json"))
@@ -131,18 +125,13 @@ def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> No
     monitor.progress(2)
     if monitor.digests.contradicts(saved["batch"], saved["digest"]):
         raise Failure(f"the snapshot of {machine} is not the checkpoint {saved['batch']}")
-    # "snapshot verify" asks the cluster to confirm the snapshot's digest. Replicas of the old
-    # release, and those that skipped the checkpoint, cannot confirm it, but must not diverge over
-    # the query. With both releases and an impaired voter, there may be too few equal replies, and
-    # the command must then time out.
-    split = bool(impaired) and any(m.programs != PROGRAMS for m in monitor.members().voters)
-    status, text = monitor.pbftctl("snapshot", "verify", "snapshot",
-                                   timeout="10s" if split else "600min")
+    # "snapshot verify" asks the cluster to confirm the snapshot's digest. Replicas that skipped the
+    # checkpoint cannot confirm it, but must not diverge over the query.
+    status, text = monitor.pbftctl("snapshot", "verify", "snapshot", timeout="600min")
     monitor.log(text if status else "the cluster confirms it")
-    if status and "does not confirm" not in text and not (split and status == EXIT_TIMEOUT):
+    if status and "does not confirm" not in text:
         raise Failure(text)
-    _check_restore(saved["id"], any(m.migrates for m in monitor.cluster.machines))
-    if machine.programs == PROGRAMS:
-        status, text = monitor.run_pbftctl("compact", _name(machine), "--db", str(machine.db),
-                                           "--timeout", "30")
-        monitor.log(f"compact: {text}")
+    _check_restore(saved["id"])
+    status, text = monitor.run_pbftctl("compact", _name(machine), "--db", str(machine.db),
+                                       "--timeout", "30")
+    monitor.log(f"compact: {text}")

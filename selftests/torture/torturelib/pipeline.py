@@ -84,7 +84,6 @@ class Pipeline(Workload):
 
     def verify(self) -> None:
         # Open a new client, because an idle one knows no machine once all have been replaced.
-        # Close that one first, or the new one is a sub-client, which the old release does not know.
         self._reader.pbft.close()
         self.client = RegisteredClient(self._number, self._number, logged=False)
         for key in KEYS:

@@ -5,15 +5,13 @@ import random
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from .common import releases
-
 SERVICES = ("kv", "redis", "program", "mvcc")
 MODELS = ("byzantine", "crash")
 # The probability that a seed enables each optional feature. Add new features of kpbft here.
 OPTIONS = {
     "weights": 0.3, "turn": 0.3, "read-only": 0.4, "tentative": 0.4, "open-clients": 0.5,
     "administrators": 0.6, "replace-after": 0.4, "full-store": 0.4, "old-release": 0.3,
-    "shared-key": 0.4, "packing": 0.4, "encrypt": 0.5, "state-format-2": 0.5,
+    "shared-key": 0.4, "packing": 0.4, "encrypt": 0.5,
 }
 # An episode injects one or two FAULTS, and may perform one of the ACTIONS while they last. The
 # numbers are relative frequencies.
@@ -23,15 +21,14 @@ FAULTS = {
     "slow-proposer": 2, "faulty-client": 3,
 }
 ACTIONS = {"local-options": 3, "membership": 3, "wipe": 2, "hand-over": 2, "snapshot": 2,
-           "migration": 3, "rolling-restart": 2, "cut-off": 2, "invite": 1}
+           "rolling-restart": 2, "cut-off": 2, "invite": 1}
 # With this feature, a replica that violates the protocol replaces one machine until the first
 # episode begins.
 EVIL = "evil-replica"
 # With this feature, the cluster is the one that users get: it comes from pbftctl init and join,
 # with their defaults, and invite replaces its machines. All even seeds have it.
 INIT = "init"
-DEFAULTS = {"mvcc", "byzantine", "read-only", "encrypt", "state-format-2", "administrators",
-            "shared-key"}
+DEFAULTS = {"mvcc", "byzantine", "read-only", "encrypt", "administrators", "shared-key"}
 # The probabilities of the features that only such a cluster has. "roles" includes long keys.
 INIT_OPTIONS = {"roles": 0.7, "upgrade": 0.4, "large-deletion": 0.4, "lifecycle": 0.4}
 # With "lifecycle", a sequence of these events follows the episodes. Each may occur several times.
@@ -47,7 +44,7 @@ FEATURES = tuple(dict.fromkeys((INIT, *SERVICES, *MODELS, *OPTIONS, *INIT_OPTION
                                 *ACTIONS, EVIL, LYING_PEER, DAMAGE, TRANSFER, DISTANCE)))
 
 REQUIRES = {"replace-after": "administrators", "membership": "administrators", "cut-off": INIT,
-            "invite": INIT, "all-clocks": INIT, LYING_PEER: "state-format-2",
+            "invite": INIT, "all-clocks": INIT,
             TRANSFER: "mvcc", DISTANCE: "mvcc", DAMAGE: INIT,
             **dict.fromkeys((*INIT_OPTIONS, *EVENTS), INIT)}
 CONFLICTS = (
@@ -55,22 +52,13 @@ CONFLICTS = (
     ("crash", "wrong-results"), ("crash", EVIL), ("crash", LYING_PEER),
     # evil-replica has no daemon that could follow an epoch or relay for open clients.
     (EVIL, "administrators"), (EVIL, "open-clients"),
-    # Replicas of the old release diverge after an automatic replacement with open clients.
-    ("old-release", "replace-after", "open-clients"),
+    # The previous release enables its cluster version only if every voter has a daemon.
+    (EVIL, "old-release"),
     ("full-store", TRANSFER), ("full-store", DISTANCE),
-    ("old-release", "mvcc"), ("old-release", "encrypt"),
-    ("state-format-2", "old-release"), ("state-format-2", "migration"),
-    ("old-release", "shared-key"),      # that release has no sub-clients
-    ("old-release", "faulty-client"),   # nor does it limit what a client can cost
     *((INIT, name) for name in ("weights", "turn", "open-clients", "replace-after", "full-store",
-                                "tentative")),
+                                "tentative", "old-release")),
 )
 EPISODES = 3
-# Seeds with the feature "upgrade" begin with one of these releases, if torture.py could build it.
-# They are those that have pbftctl init, oldest first.
-UPGRADED = tuple(version for version in reversed(releases()) if version not in ("0.1.0a", "0.1.0b"))
-# The event "upgrade" begins with an import by this release, because a cluster cannot be downgraded.
-LAST_RELEASE = UPGRADED[-1]
 
 
 @dataclass(frozen=True)
@@ -98,11 +86,6 @@ class Plan:
     def __str__(self) -> str:
         return "; ".join(filter(None, (" ".join(name for name in FEATURES if name in self),
                                        ", ".join(map(str, self.episodes)), ", ".join(self.events))))
-
-    @property
-    def release(self) -> str:
-        """Return the release that this seed begins with, if it has the feature "upgrade"."""
-        return self.random("release").choice(UPGRADED)
 
     def random(self, purpose: str) -> random.Random:
         """Return a seeded random number generator. Each purpose gets an independent sequence."""
@@ -188,7 +171,7 @@ def make(seed: int) -> Plan:
         features |= {name for name, share in INIT_OPTIONS.items() if rng.random() < share}
     if "mvcc" in features and compatible([*features, TRANSFER]):
         _add_transfer(random.Random(f"{seed} {TRANSFER}"), features, episodes)
-    if {"state-format-2", "byzantine"} <= features and rng.random() < 0.6:
+    if "byzantine" in features and rng.random() < 0.6:
         episodes.append(Episode((), LYING_PEER, rng.getrandbits(32)))
     if INIT in features and rng.random() < 0.5:
         episodes.append(Episode((), DAMAGE, rng.getrandbits(32)))

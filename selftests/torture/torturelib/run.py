@@ -11,12 +11,12 @@ from typing import Optional
 from . import actions, coordination, faults, lifecycle, tenant, workloads
 from .checkers import History
 from .cluster import ADMIN_CLIENT, FAULTY_CLIENT, JOB_CLIENT, TENANT_CLIENT, Cluster
-from .common import HELPERS, PROGRAMS, Failure, release_programs
+from .common import HELPERS, PROGRAMS, Failure
 from .expiry import Expiry
 from .jobs import Jobs
 from .monitor import Monitor
 from .pipeline import Pipeline
-from .plan import EVIL, INIT, LAST_RELEASE, Episode, Plan
+from .plan import EVIL, INIT, Episode, Plan
 
 
 class Run:
@@ -45,6 +45,8 @@ class Run:
             machine.spawn([str(HELPERS / "evil-replica"), "-c", str(machine.conf),
                            "-k", str(machine.key), "-s", str(number), "-S", str(self.plan.seed),
                            "-t", ",".join(traits)])
+        if cluster.mixed or cluster.upgrades:
+            actions.await_version(monitor, previous=True)
         if INIT in self.plan:
             actions.add_client(monitor, JOB_CLIENT, f"keys/client-{JOB_CLIENT}.key")
             if any("faulty-client" in episode.faults for episode in self.plan.episodes):
@@ -56,7 +58,7 @@ class Run:
             self._add(*self._mvcc_workloads())
         if "packing" in self.plan:
             self._add(Pipeline(ADMIN_CLIENT + 5, self.plan))
-        if cluster.upgrades:
+        if cluster.mixed or cluster.upgrades:
             monitor.settle()
             self._upgrade(self.plan.random("upgrade"))
         if INIT in self.plan:
@@ -84,10 +86,10 @@ class Run:
     def _upgrade(self, rng: random.Random) -> None:
         fault = rng.choice(((), ("kill",), ("loss",)))
         faults.run(Episode(fault, "upgrade", rng.getrandbits(32)), self.monitor)
-        actions.await_version(self.monitor)
+        if not self.cluster.mixed:
+            actions.await_version(self.monitor)
 
     def _add_tenant(self) -> None:
-        actions.await_version(self.monitor)
         actions.add_client(self.monitor, TENANT_CLIENT, f"keys/client-{TENANT_CLIENT}.key")
         client = tenant.connect()
         if "roles" in self.plan:
@@ -101,6 +103,8 @@ class Run:
             self._add(self._deletion)
 
     def _prepare(self, episode: Episode) -> None:
+        if self.cluster.mixed:
+            actions.upgrade_standbys(self.monitor)
         if self._deletion and episode is self.plan.random("deletion").choice(self.plan.episodes):
             filling = self._deletion.filling
             filling.set()
@@ -155,8 +159,8 @@ class Run:
             with self._clients_stopped():
                 (lifecycle.restore if event == "restore" else lifecycle.cold_copy)(monitor, rng)
         else:
-            programs = release_programs(LAST_RELEASE) if event == "upgrade" else PROGRAMS
-            if self._kernel or not shutil.which("etcd") or not programs.exists():
+            programs = self.cluster.old_release if event == "upgrade" else PROGRAMS
+            if self._kernel or not shutil.which("etcd") or not programs:
                 return False
             with self._clients_stopped():
                 lifecycle.import_from_etcd(monitor, programs)

@@ -4,7 +4,6 @@ import time
 from typing import Optional
 
 from .cluster import Cluster
-from .common import PROGRAMS
 from .machine import Machine
 from .monitor import Monitor
 
@@ -30,9 +29,8 @@ def await_replacement(monitor: Monitor, slow: Machine) -> None:
     """
     cluster = monitor.cluster
     voters = cluster.members.voters
-    # inject.c cannot slow down the module, the old release tolerates a slow primary, and with Turn
-    # the primary is not the proposer.
-    if slow.in_kernel or "turn" in cluster.plan or any(m.programs != PROGRAMS for m in voters):
+    # inject.c cannot slow down the module, and with Turn the primary is not the proposer.
+    if slow.in_kernel or "turn" in cluster.plan:
         return
     others = [machine for machine in voters if machine is not slow]
     late: list[bool] = []

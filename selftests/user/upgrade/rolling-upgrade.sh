@@ -1,104 +1,133 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Replicas of the first release and the current one must work together with either as primary,
-# and each must keep its data when it is upgraded. The old ones are built from git's history.
-# Finally the cluster gets administrators, and changes its epoch.
-# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+# A cluster of the previous release, which is built from git's history, is upgraded one replica at a
+# time. Both releases must work together with either as primary, and replicas lose their databases
+# meanwhile. One cluster comes from init. The other comes from genconf by way of --migrate, and its
+# file has neither StateFormat nor Encrypt.
+# shellcheck source=selftests/user/lib.sh disable=SC2317,SC2119 # functions are called by name
 . "${0%/*}/../lib.sh"
-# shellcheck source=selftests/user/libmembers.sh
-. "$USER_TEST/selftests/user/libmembers.sh"
+# shellcheck source=selftests/user/libjoined.sh
+. "$USER_TEST/selftests/user/libjoined.sh"
 
-release=0.1.0a
-new=$bin
+build_release previous pbftctl pbft-kv || skip_all "this tree has no history"
 
-if ! build_release $release; then
-	skip "replicas of $release and of today" "this tree has no history"
-	done_testing
-fi
-
-# run I PROGRAMS [OPTION...]: start replica I with the pbftd in the directory PROGRAMS, and set
-# pid_I to its pid
-run()
+# serve I PROGRAMS [OPTION...]: start machine I with the pbftd in the directory PROGRAMS
+serve()
 {
-	programs=$2 who=$1
+	who=$1
+	sed -i "s|^[^ ]*pbftd |$2/pbftd |" "command.$who"
 	shift 2
-	bin=$programs
-	start "$who" --journal "j$who" --journal-mode sync "$@"
-	bin=$new
-	eval "pid_$who=$pid"
+	run "$who" "$@"
 }
 
-# end SIGNAL I: send the signal to replica I, and wait until it has exited
-end()
-{
-	ending=''
-	eval "ending=\$pid_$2"
-	kill "-$1" "$ending"
-	within 60 gone "$ending" || bail "replica $2 does not end"
-}
+restart() { stop "$1" && serve "$@" && votes "$1"; }
+crash() { kill -9 "$(cat "pid.$1")" && within 60 gone "$(cat "pid.$1")"; }
+all_log() { logs 0 "$1" && logs 1 "$1" && logs 2 "$1" && logs 3 "$1"; }
+field_of() { pbftctl show "$(db "$1")" --json | sed -n "s/^ *\"$2\": \"*\([^\",]*\).*/\1/p" | head -n 1; }
 
 # put NAME: store 50 records, the last one with --logged, and read that one back
 put()
 {
-	i=0
-	while [ "$i" -lt 49 ]; do
-		printf '%s/%s\tvalue %s\n' "$1" "$i" "$i"
-		i=$((i + 1))
-	done >records
-	cat records >>expected
-	printf '%s/49\tvalue 49\n' "$1" >>expected
-	kv 100 -q load records >load.log && kv 100 put --logged "$1/49" 'value 49' &&
-		[ "$(kv 101 get "$1/49")" = 'value 49' ]
+	seq 49 | sed "s|.*|$1/&\tvalue &|" >records
+	printf '%s/50\tvalue 50\n' "$1" | cat records - >>expected
+	app -q load records >load.log && app put --logged "$1/50" 'value 50' &&
+		[ "$(app get "$1/50")" = 'value 50' ]
 }
 
-# together I: wait until all four replicas have executed as many batches as replica I has now
-together()
+same_records() { app -q verify expected >verify.log; }
+
+# is_primary I: make replica I the primary
+is_primary()
 {
-	within 60 at_least "$1" last_exec 1 || return 1
-	last=$(field "$1" last_exec)
-	for i in 0 1 2 3; do within 60 at_least "$i" last_exec "$last" || return 1; done
+	primary=$(field_of "$1" primary)
+	[ "$primary" = "$1" ] || ctl step-down "$(db "$primary")" --timeout 10
+	[ "$primary" = "$1" ]
 }
 
-same_records() { kv 102 dump | sort >now && sort expected | cmp - now; }
+# loses_database I PROGRAMS: the replica keeps its journal, and must fetch a state of its peers
+loses_database()
+{
+	stop "$1" && rm "$(db "$1")/data.mdb" && put "lost-$1" && serve "$1" "$2" && votes "$1"
+}
 
-plain_cluster
-run 0 "$old" --genesis
-run 1 "$new" --genesis
-run 2 "$old" --genesis
-run 3 "$new" --genesis
-check "two old and two new replicas serve with an old primary" put old-primary
-check "all four replicas catch up under the old primary" together 3
-both_noted() { "$new/pbftctl" doctor "$@" --time 1 >found && [ "$(grep -c '^note .*too old' found)" = 2 ]; }
-check "doctor notes the old replicas, and finds nothing wrong" within 120 both_noted ./db.1
-check "so it does as a client" within 120 both_noted -c cluster.conf -k keys/client-103.key
-end KILL 0
-check "after the old primary is killed, a new one serves with one old backup" put new-primary
-run 0 "$old"
-check "the killed old replica catches up after its restart" together 1
-end KILL 1
-check "after the new primary is killed, an old one serves with the remaining two" put old-again
-run 1 "$new"
-check "all four replicas catch up after the second view change" together 2
-for r in 0 2; do
-	end TERM $r
-	check "the cluster serves while replica $r is stopped for its upgrade" put without-$r
-	run $r "$new"
-	check "replica $r catches up after its upgrade" together 3
+same_checkpoint()
+{
+	[ "$(for n in 0 1 2 3; do field_of $n checkpoint_digest; done | uniq -c | awk '{ print $1 }')" = 4 ]
+}
+
+# A replica whose state differs fetches that of the others, so only its log shows the difference.
+agree_on_state() { put "$1" && within 120 same_checkpoint && ! grep 'digest mismatch' log.?; }
+
+# upgrade NAME: upgrade the cluster, which has the last version of the previous release
+upgrade()
+{
+	check "$1: replicas 1 and 3 are upgraded" eval 'restart 1 "$bin" && restart 3 "$bin"'
+	within 120 is_primary 0 || bail "replica 0 does not become the primary"
+	check "$1: both releases agree under an old primary" agree_on_state old-primary
+	crash 0
+	check "$1: after its crash, a new primary serves with one old backup" put new-primary
+	serve 0 "$old"
+	check "$1: the old replica catches up" votes 0
+	crash 1
+	check "$1: after the new primary's crash, an old one serves" put old-again
+	serve 1 "$bin"
+	check "$1: the new replica catches up" votes 1
+	check "$1: a new replica recovers from the loss of its database" loses_database 3 "$bin"
+	check "$1: so does an old one" loses_database 2 "$old"
+	check "$1: a third replica is upgraded" restart 0 "$bin"
+	check "$1: both releases still agree" agree_on_state three-new
+	check "$1: the version stays while one replica is old" eval "! grep 'is now $top_version' log.?"
+	check "$1: the last replica is upgraded" restart 2 "$bin"
+	check "$1: the replicas enable version $top_version" all_log "version is now $top_version"
+	check "$1: they agree under its rules" agree_on_state upgraded
+	check "$1: a client of the previous release is served" \
+		"$old/pbft-kv" -c app/cluster.conf -k app/client.key -t 120 put old-client 1
+	stop 3
+	check "$1: the previous release refuses the database" exits 1 'format\|version' \
+		sh -c "exec timeout 60 $(sed "s|^[^ ]*pbftd |$old/pbftd |" command.3)"
+	serve 3 "$bin"
+	check "$1: the refusal has done no harm" votes 3
+}
+
+# ---- a cluster from init
+PATH=$old:$PATH
+init_cluster
+for n in 0 1 2 3; do join_machine $n || bail "machine $n cannot join"; done
+PATH=$bin:$PATH
+all_log "version is now $((top_version - 1))" || bail "$old_version does not enable its version"
+put first || bail "the cluster does not answer: $(tail -n 1 log.0)"
+upgrade init
+check "init: the cluster begins a new epoch" agree rekey
+check "init: no record is lost" same_records
+stop_all
+
+# ---- a cluster from genconf
+rm -r m? app cluster expected
+mkdir app
+"$old/pbftctl" genconf --replica "0=$(machine 0),1=$(machine 1),2=$(machine 2),3=$(machine 3)" \
+	--clients 100 --set Window=16 --set CheckpointInterval=8 --keys keys -o app/cluster.conf
+cp keys/client-100.key app/client.key
+! grep 'StateFormat\|Encrypt' app/cluster.conf || bail "genconf of $old_version writes more than it did"
+for n in 0 1 2 3; do
+	mkdir -p m$n/r
+	echo "pbftd --userspace --genesis -c app/cluster.conf -k keys/replica-$n.key --db $(db $n)" \
+		"--journal m$n/r/journal" >command.$n
+	serve $n "$old"
 done
-check "four upgraded replicas serve" put upgraded
-end TERM 3
-: >out
-check "the first release refuses a journal of the current release" says 'journal is of a version' \
-	"$old/pbftd" --userspace -c cluster.conf \
-	-k keys/replica-3.key --self 3 --db db.3 --journal j3
-run 3 "$new"
-check "the current release still runs with the journal that the first one refused" together 3
-found
-for r in 0 1 2 3; do
-	end TERM $r
-	run $r "$new"
-	votes $r || bail "replica $r does not vote"
-done
-check "the upgraded cluster gets administrators and begins a new epoch" change set Window=32
-check "no record is lost in the rolling upgrade" same_records
+printf 'early\tvalue\n' >expected
+"$old/pbft-kv" -c app/cluster.conf -k app/client.key -t 120 put early value ||
+	bail "the cluster does not answer: $(tail -n 1 log.0)"
+for n in 0 1 2 3; do restart $n "$old" --migrate || bail "replica $n does not restart"; done
+check "genconf: --migrate leads to version $((top_version - 1))" \
+	all_log "version is now $((top_version - 1))"
+upgrade genconf
+crash 2
+rm -r m2/r/*
+serve 2 "$bin"
+check "genconf: a replica that has lost its disk recovers, although it has --genesis" votes 2
+stop 0 1 2 3
+sed -i '/^\[Cluster\]/a Encrypt = yes' app/cluster.conf
+for n in 0 1 2 3; do run $n; done
+check "genconf: the cluster turns encryption on" agree_on_state encrypted
+check "genconf: no record is lost" same_records
 done_testing
