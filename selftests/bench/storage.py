@@ -40,7 +40,7 @@ def versions(release: str = RELEASE) -> list[Path]:
     """Build the release, and return the programs' directories of this tree and of that."""
     commit = run([HERE.parent / "released/lookup", release]).split()[1]
     tree = OUT / f"release-{commit}"
-    run([HERE.parents[1] / "scripts/first-release", tree,
+    run([HERE.parents[1] / "scripts/build-release", tree,
          *(f"build/bin/{name}" for name in ("pbftctl", "pbftd", "pbft-bench", "pbft-etcd"))],
         env={**os.environ, "RELEASE": commit})
     return [BUILD / "bin", tree / "build/bin"]

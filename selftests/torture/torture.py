@@ -69,7 +69,7 @@ def build_release() -> Optional[Path]:
     if subprocess.run(["sh", "-c", f"git -c 'safe.directory=*' cat-file -e {commit}"],
                       cwd=TOP, capture_output=True, check=False).returncode:
         return None
-    subprocess.run(["env", f"RELEASE={commit}", str(TOP / "scripts/first-release"),
+    subprocess.run(["env", f"RELEASE={commit}", str(TOP / "scripts/build-release"),
                     str(programs.parents[1]), "OPT=-O0",
                     *(f"build/bin/{name}" for name in ("pbftd", "pbftctl", "pbft-service"))],
                    stdout=sys.stderr, check=True)

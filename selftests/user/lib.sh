@@ -100,7 +100,7 @@ build_release()
 	git -c safe.directory='*' -C "$USER_TEST" cat-file -e "$commit:" 2>/dev/null || return
 	old=$USER_TEST/build/release-$commit/build/bin
 	# shellcheck disable=SC2046 # one word a program
-	RELEASE=$commit "$USER_TEST/scripts/first-release" "${old%/build/bin}" OPT=-O0 \
+	RELEASE=$commit "$USER_TEST/scripts/build-release" "${old%/build/bin}" OPT=-O0 \
 		$(printf 'build/bin/%s ' pbftd "$@") >make.log 2>&1 ||
 		bail "release $old_version cannot be built: $(tail -n 1 make.log)"
 }
