@@ -18,7 +18,6 @@
 #include "snapshot/snapshot.h"
 
 #define PBFT_CONVERTED_VERSION	6
-#define PBFT_CONVERTED_DIR	"converted"	/* below a database's directory, for its copy */
 
 /* What a copy of a database has become. */
 struct pbft_replayed {

@@ -378,6 +378,8 @@ static int serve_open_clients(struct daemon *d)
 int pbft_daemon_bound(struct daemon *d)
 {
 	d->announce = pbft_app_limit(d->app);
+	if (d->config->cluster)
+		pbft_used_files_note(d->config);
 	return pbft_config_error(d, pbft_first_start_done(d->config)) ?: serve_open_clients(d) ?:
 	       pbft_tasks_begin(d, PBFT_SCOPE_BOUND);
 }

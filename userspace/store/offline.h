@@ -8,6 +8,7 @@
 /* Names of files in the database directory. */
 #define PBFT_STORE_LOCK		"pbftd.lock"
 #define PBFT_CONVERTING_FILE	"converting"	/* pbft-convert has not finished */
+#define PBFT_CONVERTED_DIR	"converted"	/* the copy on which pbft-convert works */
 #define PBFT_UNCONVERTED_FILE	"data.mdb.unconverted"	/* what pbft-convert has replaced */
 #define PBFT_CHECKPOINTS_FILE	"checkpoints"	/* ids of recent checkpoints (snapshot/attest.h) */
 #define PBFT_LEASE_CLOCK_FILE	"lease-clock"	/* see pbftd/votes/ticker_file.c */
@@ -15,14 +16,14 @@
 #define PBFT_RETENTION_FILE	"retention"	/* see pbftd/votes/retention.c */
 #define PBFT_SUSPECT_FILE	"suspect"	/* see pbft_store_set_suspect() */
 #define PBFT_DAMAGED_FILE	"data.mdb.damaged."	/* the start of such a name (set_aside.c) */
-/* What the daemon has last run with, for tools that replay its journal (pbftd/config/used_files.c). */
+/* What the daemon has last run with, for a replay of its journal (pbftd/config/used_files.c). */
 #define PBFT_USED_CLUSTER_FILE	"used.conf"
 #define PBFT_JOURNAL_LINK	"used.journal"	/* exists unless pbft_journal_beside() finds it */
 
 /* Value of pbft_store_opts.self: the database belongs to the first replica that opens it. */
 #define PBFT_SELF_ANY		0xffffffffu
 
-/* Set @path to the journal in the database's directory @dir, or next to it. False if there is none. */
+/* Set @path to the journal in or next to the database's directory @dir. Is there one? */
 bool pbft_journal_beside(const char *dir, char path[PATH_MAX]);
 /* Does a daemon hold the lock of the database in @dir? */
 bool pbft_store_in_use(const char *dir);

@@ -118,6 +118,11 @@ bool pbft_given_file_is_edited(const struct pbft_node_config *p, const struct pb
  */
 void pbft_given_file_check(const struct pbft_node_config *p);
 
+/* ---- used_files.c -------------------------------------------------------------------- */
+
+/* Note in the database's directory which journal and cluster file the replica runs with. */
+void pbft_used_files_note(const struct pbft_node_config *p);
+
 /* ---- membership/epoch_switch.c ------------------------------------------------------- */
 
 /* Return 0 if the replica can listen, or already listens, on its address in @c. */
