@@ -25,7 +25,7 @@ ADDRESS_IN_CI = {f"user-{name}" for name in """
     background-scrub catch-up damaged-database snapshot-header snapshots store-limit
     cluster-tables doctor-disaster failed-output find-files first-steps init-join json-output
     named-causes options saved-files tool-conventions
-    state-format""".split()}
+    next-version""".split()}
 
 # These run under ThreadSanitizer. Each is here for a thread, or for what interrupts one. The
 # thread that commits checkpoints runs in all of them.
@@ -34,7 +34,6 @@ THREADS = {
     "user-step-down": "the journal's flush and the checkpoint, when a loaded daemon stops",
     "user-catch-up": "a checkpoint beside a state transfer",
     "user-compact-database": "a checkpoint and the scrub, when the database is replaced",
-    "user-state-format": "a checkpoint beside a change of the state format",
     "user-members-slow-database": "a commit between two checkpoints",
     "user-background-scrub": "the scrub",
     "user-members-directory": "the TCP listener, when it serves certificates across epochs",
