@@ -30,6 +30,8 @@ int pbft_apply_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 		free(a);
 		return rc;
 	}
+	/* A service may look at the budget outside a batch, also before the first one. */
+	pbft_budget_begin_batch(&a->budget);
 	(*out)->apply = a;
 	(*out)->free_apply = free_apply;
 	return 0;
