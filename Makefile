@@ -30,7 +30,9 @@ installed-progs := pbftctl pbftd pbft-kv pbft-bench
 c-files = $(sort $(foreach d,$(wildcard $(1:=/*)),$(filter %.c,$(d)) $(call c-files,$(d))))
 core-src := $(call c-files,kmod/core)
 module-src := $(filter-out $(core-src),$(call c-files,kmod))
-internal-src := $(core-src) $(filter-out userspace/tools/% userspace/gateway/%, \
+# The only main() here must be that of pbftd, which its faulty variants in the tests link.
+internal-src := $(core-src) \
+	$(filter-out userspace/tools/% userspace/gateway/% userspace/convert/main.c, \
 	$(call c-files,kmod/shared userspace))
 
 # $(call archive,FILE,OBJECTS) defines a thin archive, from which the linker takes only the objects
