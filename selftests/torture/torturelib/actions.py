@@ -230,7 +230,8 @@ def await_version(monitor: Monitor, previous: bool = False) -> None:
     version = int(top) - previous
     monitor.wait(f"cluster version {version}", lambda: any(
         f"the cluster version is now {version}" in machine.log.read_text(errors="replace")
-        for machine in monitor.cluster.machines if machine not in monitor.cluster.ended), 0.2)
+        for machine in monitor.cluster.machines
+        if machine.starts and machine not in monitor.cluster.ended), 0.2)
 
 
 def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
