@@ -1,10 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # A cluster of the previous release, which is built from git's history, is upgraded one replica at a
-# time. Both releases must work together with either as primary, and replicas lose their databases
-# meanwhile. One cluster comes from init. The other comes from genconf by way of --migrate, and its
-# file has neither StateFormat nor Encrypt.
-# shellcheck source=selftests/user/lib.sh disable=SC2317,SC2119 # functions are called by name
+# time, while a client of that release writes. Both releases must work together with either as
+# primary, and replicas lose their databases meanwhile. One cluster comes from init. The other comes
+# from genconf by way of --migrate. It has no journals, and its file has neither StateFormat nor
+# Encrypt, so it also takes the way of upgrade.rst to the new defaults.
+# shellcheck source=selftests/user/lib.sh disable=SC2317,SC2119,SC2016 # called by name, or by eval
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"
@@ -16,7 +17,10 @@ serve()
 {
 	who=$1
 	sed -i "s|^[^ ]*pbftd |$2/pbftd |" "command.$who"
+	programs=$2
 	shift 2
+	# run gives a journal's size, which the previous release refuses if it has no journal.
+	[ "$programs" = "$bin" ] || grep -q -e --journal "command.$who" || set -- --journal-mode none "$@"
 	run "$who" "$@"
 }
 
@@ -34,7 +38,20 @@ put()
 		[ "$(app get "$1/50")" = 'value 50' ]
 }
 
-same_records() { app -q verify expected >verify.log; }
+same_records() { cat expected written >all && app -q verify all >verify.log; }
+old_app() { "$old/pbft-kv" -c app/cluster.conf -k app/client.key -t 120 "$@"; }
+
+# Write new keys until the file "enough" exists, and list the acknowledged ones in "written".
+write_keys()
+{
+	count=0
+	until [ -e enough ]; do
+		count=$((count + 1))
+		old_app put "load/$count" $count || return
+		printf 'load/%s\t%s\n' $count $count >>written
+		sleep 0.1
+	done
+}
 
 # is_primary I: make replica I the primary
 is_primary()
@@ -52,7 +69,7 @@ loses_database()
 
 same_checkpoint()
 {
-	[ "$(for n in 0 1 2 3; do field_of $n checkpoint_digest; done | uniq -c | awk '{ print $1 }')" = 4 ]
+	[ "$(for n in 0 1 2 3; do field_of "$n" checkpoint_digest; done | uniq -c | awk '{ print $1 }')" = 4 ]
 }
 
 # A replica whose state differs fetches that of the others, so only its log shows the difference.
@@ -61,6 +78,10 @@ agree_on_state() { put "$1" && within 120 same_checkpoint && ! grep 'digest mism
 # upgrade NAME: upgrade the cluster, which has the last version of the previous release
 upgrade()
 {
+	"$old/pbftctl" snapshot save "$(db 0)" "$1.snapshot" >out || bail "no snapshot is saved"
+	write_keys &
+	writer=$! pids="$pids $!"
+	within 120 [ -s written ] || bail "the client does not write"
 	check "$1: replicas 1 and 3 are upgraded" eval 'restart 1 "$bin" && restart 3 "$bin"'
 	within 120 is_primary 0 || bail "replica 0 does not become the primary"
 	check "$1: both releases agree under an old primary" agree_on_state old-primary
@@ -80,8 +101,9 @@ upgrade()
 	check "$1: the last replica is upgraded" restart 2 "$bin"
 	check "$1: the replicas enable version $top_version" all_log "version is now $top_version"
 	check "$1: they agree under its rules" agree_on_state upgraded
-	check "$1: a client of the previous release is served" \
-		"$old/pbft-kv" -c app/cluster.conf -k app/client.key -t 120 put old-client 1
+	: >enough
+	check "$1: no write of the old client has failed" wait $writer
+	check "$1: the old client is still served" old_app put old-client 1
 	stop 3
 	check "$1: the previous release refuses the database" exits 1 'format\|version' \
 		sh -c "exec timeout 60 $(sed "s|^[^ ]*pbftd |$old/pbftd |" command.3)"
@@ -102,7 +124,7 @@ check "init: no record is lost" same_records
 stop_all
 
 # ---- a cluster from genconf
-rm -r m? app cluster expected
+rm -r m? app cluster expected written enough
 mkdir app
 "$old/pbftctl" genconf --replica "0=$(machine 0),1=$(machine 1),2=$(machine 2),3=$(machine 3)" \
 	--clients 100 --set Window=16 --set CheckpointInterval=8 --keys keys -o app/cluster.conf
@@ -110,24 +132,30 @@ cp keys/client-100.key app/client.key
 ! grep 'StateFormat\|Encrypt' app/cluster.conf || bail "genconf of $old_version writes more than it did"
 for n in 0 1 2 3; do
 	mkdir -p m$n/r
-	echo "pbftd --userspace --genesis -c app/cluster.conf -k keys/replica-$n.key --db $(db $n)" \
-		"--journal m$n/r/journal" >command.$n
-	serve $n "$old"
+	echo "pbftd --userspace -c app/cluster.conf -k keys/replica-$n.key --db $(db $n)" >command.$n
+	serve $n "$old" --genesis
 done
 printf 'early\tvalue\n' >expected
-"$old/pbft-kv" -c app/cluster.conf -k app/client.key -t 120 put early value ||
-	bail "the cluster does not answer: $(tail -n 1 log.0)"
+old_app put early value || bail "the cluster does not answer: $(tail -n 1 log.0)"
 for n in 0 1 2 3; do restart $n "$old" --migrate || bail "replica $n does not restart"; done
 check "genconf: --migrate leads to version $((top_version - 1))" \
 	all_log "version is now $((top_version - 1))"
 upgrade genconf
 crash 2
 rm -r m2/r/*
-serve 2 "$bin"
+serve 2 "$bin" --genesis
 check "genconf: a replica that has lost its disk recovers, although it has --genesis" votes 2
+put last || bail "the cluster does not answer"
+for n in 0 1 2 3; do crash $n; done
+for n in 0 1 2 3; do run $n; done
+check "genconf: with its new journals, the cluster survives the crash of all replicas" \
+	eval 'votes 0 1 2 3 && same_records'
 stop 0 1 2 3
+cp app/cluster.conf plaintext.conf
 sed -i '/^\[Cluster\]/a Encrypt = yes' app/cluster.conf
 for n in 0 1 2 3; do run $n; done
 check "genconf: the cluster turns encryption on" agree_on_state encrypted
+check "genconf: it no longer answers in plaintext" within 120 \
+	exits 3 'this client has Encrypt = no' pbft-kv -c plaintext.conf -k app/client.key -t 1 get early
 check "genconf: no record is lost" same_records
 done_testing
