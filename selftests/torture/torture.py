@@ -23,10 +23,11 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "userspace/python"))
 
 from torturelib import plan, sandbox            # noqa: E402
-from torturelib.common import (BUILD, LIBRARY, PROGRAMS, RESULTS, TOP,  # noqa: E402
-                               previous_release)
+from torturelib.common import (BUILD, HELPERS, LIBRARY, PROGRAMS, RESULTS,  # noqa: E402
+                               TOP, previous_release)
 
 UNDER_TEST = "pbftd", "pbftctl", "pbft-kv", "pbft-etcd", "pbft-redis", "pbft-service"
+FAULTY = "evil-replica", "byzantine-pbftd", "stale-pbftd", "lying-pbftd", "faulty-client"
 REPEATED = "it passes only when repeated, and counts as failed until the code changes"
 
 
@@ -88,6 +89,7 @@ def digest_of_code(kernel: bool) -> str:
     modules = BUILD.glob("kmod/*/pbft.ko") if kernel else []
     total = hashlib.sha256()
     for path in sorted([*(PROGRAMS / name for name in UNDER_TEST), LIBRARY, *modules,
+                        *(HELPERS / name for name in FAULTY),
                         *TOP.glob("userspace/python/pbft/*.py"),
                         *TOP.glob("selftests/torture/**/*.py"),
                         *TOP.glob("selftests/torture/*.c")]):
