@@ -225,7 +225,7 @@ def upgrade_standbys(monitor: Monitor) -> None:
 
 
 def await_version(monitor: Monitor, previous: bool = False) -> None:
-    """Wait until the voters have enabled the cluster version of this release or the previous one."""
+    """Wait until the voters have enabled the cluster version of this or the previous release."""
     top = re.findall(r"#define PBFT_CLUSTER_VERSION_MAX (\d+)", VERSIONS.read_text("utf-8"))[0]
     version = int(top) - previous
     monitor.wait(f"cluster version {version}", lambda: any(

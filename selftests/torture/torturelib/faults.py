@@ -11,7 +11,6 @@ import signal
 from collections.abc import Callable
 
 from . import actions, slowness
-from .cluster import CLOCK_SKEW
 from .common import CLIENT_HOST, PROGRAMS
 from .faulty_client import FaultyClient
 from .injector import ALWAYS
