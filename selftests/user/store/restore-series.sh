@@ -65,8 +65,8 @@ save descendant
 rises descendant "a snapshot of the next one"
 rises raised "its ancestor again"
 check "--after-revision needs a snapshot" exits 2 'needs --from' pbftctl init a b c d --after-revision 5
-check "and state format 2" \
-	exits 2 'StateFormat = 2' pbftctl init a b c d --from original --after-revision 5 --set StateFormat=1
+check "StateFormat has no bearing on it" \
+	ctl init a b c d -o unformatted --from original --after-revision 5 --set StateFormat=1
 sed 's/^Time = .*/&\nAfterRevision = 5/' "$(bundle 0)" >edited.bundle
 check "the checksum of a bundle covers it" \
 	exits 1 'checksum differs' pbftctl join edited.bundle --userspace --dir a --restore raised

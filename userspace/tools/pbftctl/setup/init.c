@@ -164,11 +164,11 @@ static int make_cluster(struct init *in)
 		in->file = new_cluster_text(&c);
 		in->retain = c.retain;
 		rc = in->text && in->file ? 0 : failed(in->cmd, "out of memory");
-		if (!rc && in->revision && (c.state_format != 2 || strcmp(in->snapshot.service, "mvcc")))
-			rc = usage_error(in->cmd, "--after-revision needs --from with a snapshot of the service mvcc, and StateFormat = 2");
+		if (!rc && in->revision && strcmp(in->snapshot.service, "mvcc"))
+			rc = usage_error(in->cmd, "--after-revision needs --from with a snapshot of the service mvcc");
 		if (!rc && mixed_loopback(&c))
 			rc = usage_error(in->cmd, "%s: name each machine as the others reach it", mixed_loopback(&c));
-		if (!in->revision && c.state_format == 2)
+		if (!in->revision)
 			in->revision = import_lead(in->snapshot.etcd.revision);
 		pbft_cluster_free(&c);
 	}
