@@ -31,6 +31,10 @@ fuzz-members-src := selftests/members/fixture.c
 $(foreach t,db xfer changes mvcc open,$(eval fuzz-$(t)-mocks := db) \
 	$(eval fuzz-$(t)-lib := $(call fuzz-wrap,pbft_store_precheck)))
 fuzz-open-lib += $(call fuzz-wrap,pbft_signature_verify)
+fuzz-old-db-mocks := db
+fuzz-journals-mocks := reports
+fuzz-mark-mocks := db reports
+$(foreach t,journals mark,$(eval fuzz-$(t)-lib := $(call fuzz-wrap,report_error)))
 fuzz-etcd-mocks := hash
 fuzz-etcd-src := $(filter-out %/main.c,$(etcd-own-src)) $(etcd-api).c \
 	$(addprefix userspace/gateway/common/,metrics.c outage.c peer.c)
@@ -41,6 +45,7 @@ $(call fuzz-objects,$(etcd-own-src) $(fuzz-dir)/targets/fuzz-etcd.c): $(etcd-api
 $(foreach f,$(filter-out userspace/pbftd/open/%,$(call c-files, \
 		$(addprefix userspace/,apply lib/membership pbftd services snapshot store))), \
 	$(eval $(FUZZ_B)/$(f:.c=)-cflags := -fno-sanitize=alignment))
+$(FUZZ_B)/userspace/convert/database-cflags := -fno-sanitize=alignment -DPBFT_CLUSTER_VERSION_MIN=0
 
 define fuzz-rules
 $(FUZZ_B)/bin/fuzz-$(1): $(call fuzz-objects,$(call fuzz-src,$(1))) $(FUZZ_B)/internal.a

@@ -90,7 +90,7 @@ static int read_mark(const struct pbft_stopped *s, struct mark *m)
 	memcpy(m, data, len);
 	free(data);
 	sum = sum_of(m);
-	if (len == sizeof(*m) && pbft_digest_eq(&sum, &m->sum))
+	if (len == sizeof(*m) && pbft_digest_eq(&sum, &m->sum) && m->seq)
 		return 1;
 	return pbft_report(-EBADMSG, "%s is damaged: remove it and data.mdb beside it, and that replica fetches the state",
 			   path.s);
