@@ -152,7 +152,7 @@ _pbft_next()
 		sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p' <<<"$help"
 		return
 		;;
-	*' pbft-kv '*) return ;;
+	*' pbft-kv '* | *' pbft-convert '*) return ;;
 	*' pbftctl '*)
 		if [ "$(_pbft_arguments "$help")" = STEP... ]; then
 			value=$(_pbft_step "$tool" "$steps")

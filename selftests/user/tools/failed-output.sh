@@ -18,7 +18,7 @@ new_cluster
 start_all --service redis
 all_ready
 for program in pbftctl pbftd pbft-kv pbft-bench pbft-etcd pbft-redis pbft-service \
-	pbft-service-check; do
+	pbft-service-check pbft-convert; do
 	check "$program --help fails if its output cannot be written" notices $program --help
 	check "$program --version fails if its output cannot be written" notices $program --version
 done
@@ -52,7 +52,7 @@ check "a file name is escaped in pbftctl's error" escapes pbftctl check "$text"
 check "a file name is escaped in pbftd's log" \
 	escapes pbftd --userspace -c "$text" -k keys/replica-0.key --db none
 check "an argument is escaped in pbftd's usage error" escapes pbftd --sync "$text"
-for program in pbftd pbft-kv pbft-bench pbft-etcd pbft-redis pbft-service-check; do
+for program in pbftd pbft-kv pbft-bench pbft-etcd pbft-redis pbft-service-check pbft-convert; do
 	check "an unknown option is escaped in the error of $program" escapes $program "--$text"
 done
 

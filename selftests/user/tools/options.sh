@@ -34,7 +34,7 @@ kind "a number" "10 0xa 1e1" "-1 1.5 x" "pbftd --generation" "pbft-kv --rev" \
 kind "a small size" "1024 0x400 1K" "1M 1KB" "pbftd --null-reply" "pbftctl setconf --null-reply" \
 	"pbft-bench --value-size"
 kind "a large size" "64M 1.5G 0x4000000" "1K 64MB" "pbftd --map-size" "pbftd --journal-size" \
-	"pbftctl up --journal-size" "pbft-service-check --service-memory"
+	"pbftctl up --journal-size" "pbft-service-check --service-memory" "pbft-convert --map-size"
 kind "a time" "1.5 1500ms 5m 5min 1h" "-1 5x 1e10" "pbft-kv -t" "pbft-kv --ttl" "pbft-bench -s" \
 	"pbft-redis -t" "pbft-etcd --auto-compaction-retention" "pbftd --service-time" \
 	"pbftctl wait --timeout" "pbftctl top --interval" "pbftctl doctor --time" "pbftd --retain"
@@ -42,7 +42,7 @@ kind "an address" "7000 localhost:7000 0.0.0.0:7000 [::1]:7000" "0 65536 name:1 
 	"pbftd --listen" "pbftd --metrics" "pbftctl setconf --listen" "pbftctl join --listen"
 
 for program in pbftctl "pbftctl show" pbftd pbft-kv pbft-bench pbft-redis pbft-etcd pbft-service \
-	pbft-service-check; do
+	pbft-service-check pbft-convert; do
 	check_is "$program -V prints the release" "$("$bin"/$program -V | cut -d ' ' -f 2)" \
 		"$("$bin/pbftctl" --version | cut -d ' ' -f 2)"
 	check "$program refuses an unknown option" gives 2 $program --nothing

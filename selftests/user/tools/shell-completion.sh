@@ -10,7 +10,7 @@ make -s -C "$USER_TEST" install-system DESTDIR="$dir" PREFIX=/usr || bail "make 
 
 # Replace pbftctl with a mock that reports two kernel instances, red and blue.
 mkdir tools
-for tool in pbftd pbft-kv pbft-bench; do ln -s "$bin/$tool" tools; done
+for tool in pbftd pbft-kv pbft-bench pbft-convert; do ln -s "$bin/$tool" tools; done
 cat >tools/pbftctl <<END
 #!/bin/sh
 [ "\$*" = 'show --json' ] || exec "$bin/pbftctl" "\$@"
@@ -101,6 +101,8 @@ for shell in bash zsh; do
 	check "$shell: completes the settings of init" includes 'StateFormat=' pbftctl init --set ''
 	check "$shell: completes the argument of a step" gives 'read write' pbftctl apply allow web ''
 	check "$shell: completes machines" gives 127.0.0.1 pbftctl apply -c cluster.conf remove ''
+	check "$shell: completes the options of pbft-convert" includes ' --rescue ' pbft-convert --
+	check "$shell: offers files as the arguments of pbft-convert" gives '' pbft-convert -c file ''
 	check "$shell: offers no words where a file name is expected" gives '' pbftctl check ''
 done
 shell=bash
