@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Follow backup.rst twice, and run its line for cron on the restored cluster.
+# Follow backup.rst twice, rescue the cluster after a power cut, and run the line for cron.
 # shellcheck source=selftests/recipes/lib.sh disable=SC2317,SC2119 # called by name; no options
 . "${0%/*}/lib.sh"
 
@@ -21,11 +21,15 @@ for round in first second; do
 	check_is "only app1 and the new operator are clients" "$(pbftctl members | grep -c '; 2 clients;')" 1
 done
 
+through_gateway put greeting latest >/dev/null || bail "the gateway does not write"
+for m in m1 m2 m3 m4; do kill -KILL "$(cat "$MACHINES/$m/run/pbft@r.pid")"; done
+for m in m3 m4; do on $m 'rm -r /var/lib/pbft/r/*'; done
+follow operate/backup.rst 'Rescuing the data of stopped replicas' 'Disaster recovery'
+follow operate/backup.rst Restoring
+check_is "the rescue keeps the last write before a power cut" "$(greeting)" latest
+
 hourly && [ ! -s messages ] && cksum /var/backups/pbft.?? >saved
 ok $? "the line for cron saves a snapshot silently" messages
-sed -n '/^Several of these cases/,/^More/s/^    //p' "$USER_TEST/Documentation/operate/backup.rst" >job
-sh -e job >messages 2>&1 && [ -s m1.backup ]
-ok $? "a stopped replica is saved" messages
 on m1 'rm -r /var/lib/pbft/r'
 ! hourly && [ -s messages ] && cksum /var/backups/pbft.?? | cmp - saved
 ok $? "it fails and keeps that snapshot when m1 has lost its disk" messages

@@ -43,7 +43,7 @@ void pbft_daemon_hand_over(struct daemon *d)
 
 /*
  * A client may already have the results of the tentative batch, which the database cannot keep before
- * the commit. The journal has the batch, but a snapshot of the stopped replica would lack it.
+ * the commit. Waiting for that leaves a database that is complete without the journal.
  */
 void pbft_daemon_await_commit(struct daemon *d)
 {
@@ -56,5 +56,5 @@ void pbft_daemon_await_commit(struct daemon *d)
 	while (pbft_app_is_unsettled(d->app) && now_ns() < until && run_once(d))
 		;
 	if (pbft_app_is_unsettled(d->app))
-		pbft_log(LOG_WARNING, "the last batch has not committed, so the database lacks it; a restart completes it from the journals, but a snapshot of this stopped replica would not have it");
+		pbft_log(LOG_WARNING, "the last batch has not committed, so the database lacks it; a restart completes it from the journals");
 }

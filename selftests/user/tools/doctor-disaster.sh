@@ -23,9 +23,10 @@ check "starting it cures that" well 3
 stop 2 3
 rm -r m2 m3
 check "doctor says how to recover from the loss of a quorum" \
-	finds 0 quorum 'stop this replica.*"pbftctl snapshot save" and "pbftctl init --from"'
+	finds 0 quorum 'stop all remaining replicas.*"pbft-convert --rescue" and "pbftctl init --from"'
 stop 0 1
-check "a survivor's state is saved" ctl snapshot save m0 rescued
+check "the survivors' data is saved" quiet "$bin/pbft-convert" -c cluster/cluster.conf \
+	--rescue rescued m0/r/db m0/r/journal m1/r/db m1/r/journal
 anew --from rescued
 for n in 0 1 2 3; do join_machine $n --restore rescued || bail "machine $n cannot join"; done
 check_is "the new cluster has the last write" "$(app get last)" words

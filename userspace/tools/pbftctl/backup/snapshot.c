@@ -187,7 +187,7 @@ static int save(struct database *db, struct pbft_snap_output *out, bool last, u6
 	} while (!rc && early && running);
 	progress_end();
 	if (rc == EXIT_TIMEOUT)
-		failed(db->cmd, "%s: timeout; the replica reaches no new checkpoint. Stop it and save its last state, or use --last-checkpoint",
+		failed(db->cmd, "%s: timeout; the replica reaches no new checkpoint. If the cluster has lost its quorum for good, stop all replicas, and give their files to pbft-convert --rescue. Otherwise save another replica, or use --last-checkpoint",
 		       db->dir);
 	running = pbft_store_in_use(db->dir);
 	rc = rc ?: running ? open_confirmed(db, last ? 0 : deadline, &st, &confirmed) :
@@ -418,6 +418,8 @@ static const struct command actions[] = {
 		"For a running replica, saves the next checkpoint, which includes everything\n"
 		"executed so far. For a stopped replica, saves all that its database and its\n"
 		"journal have. Warns if no quorum has confirmed the saved state in time.\n"
+		"One stopped replica may lack acknowledged writes; pbft-convert --rescue combines\n"
+		"the files of several.\n"
 		"  --db DIR           the database, if NAME is an instance and not a systemd service\n"
 		"  --last-checkpoint  save the last checkpoint instead, without waiting\n"
 		"  --timeout SECONDS  exit with status 3 if the checkpoint is not reached\n"
