@@ -319,6 +319,32 @@ bool pbft_daemon_endpoint_is_back(struct daemon *d)
 	       !pbft_listener_open(&d->manager->listeners, p, p->cluster);
 }
 
+/* Return the other options without which pbft-convert would not repeat this daemon's results. */
+static const char *conversion_options(const struct options *o)
+{
+	static char text[PBFT_ERR_MAX];
+	const struct pbft_run_opts usual = PBFT_RUN_DEFAULTS;
+	FILE *f = fmemopen(text, sizeof(text) - 1, "w");
+
+	if (!f)
+		return NULL;
+	if (o->next_exec.service)
+		fprintf(f, "--next-service '%s' ", o->next_exec.service);
+	if (o->exec.readable)
+		fprintf(f, "--service-read '%s' ", o->exec.readable);
+	if (o->exec.memory != usual.memory)
+		fprintf(f, "--service-memory %llu ", (unsigned long long)o->exec.memory);
+	if (o->exec.timeout != usual.timeout)
+		fprintf(f, "--service-time %lluns ", (unsigned long long)o->exec.timeout);
+	if (o->store.map_size)
+		fprintf(f, "--map-size %llu ", (unsigned long long)o->store.map_size);
+	for (u32 i = 0; i < o->skips.count; i++)
+		fprintf(f, "--skip %llu.%u ", (unsigned long long)o->skips.op[i].seq,
+			o->skips.op[i].number);
+	fclose(f);
+	return text;
+}
+
 bool pbft_daemon_needs_conversion(struct daemon *d)
 {
 	struct options *o = d->o;
@@ -327,6 +353,7 @@ bool pbft_daemon_needs_conversion(struct daemon *d)
 	o->store.advice.cluster_file = o->user.cluster_path;
 	o->store.advice.journal = o->user.journal;
 	o->store.advice.command = o->exec.service;
+	o->store.advice.options = conversion_options(o);
 	if (!o->db || !pbft_store_needs_conversion(&o->store, err, sizeof(err)))
 		return false;
 	snprintf(joining, sizeof(joining), "%s/" PBFT_MEMBERS_DIR "/" PBFT_JOIN_FILE, o->db);

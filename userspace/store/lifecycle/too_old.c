@@ -22,12 +22,12 @@ int pbft_store_too_old(struct pbft_store *st)
 		return err;
 	/* The converter needs the cluster file of the latest epoch. */
 	snprintf(stored, sizeof(stored), "%s/" PBFT_MEMBERS_DIR "/cluster.conf", o->dir);
-	return pbft_store_error(st, -EMEDIUMTYPE, "the database has cluster version %s%u, and this release needs %u; stop all replicas, and convert the files of a quorum of them: pbft-convert -c %s --service %s%s%s %s %s [DB JOURNAL]...",
+	return pbft_store_error(st, -EMEDIUMTYPE, "the database has cluster version %s%u, and this release needs %u; stop all replicas, and convert the files of a quorum of them: pbft-convert -c %s --service %s%s%s %s%s %s [DB JOURNAL]...",
 				version ? "" : "0 to ", version ?: PBFT_SINCE_SUMMED,
 				PBFT_CLUSTER_VERSION_MIN,
 				access(stored, F_OK) ? o->advice.cluster_file ?: "FILE" : stored,
-				quote, o->advice.command ?: service, quote, o->dir,
-				o->advice.journal ?: "JOURNAL");
+				quote, o->advice.command ?: service, quote, o->advice.options ?: "",
+				o->dir, o->advice.journal ?: "JOURNAL");
 }
 
 /*
