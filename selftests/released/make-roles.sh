@@ -30,7 +30,7 @@ pbftctl init 127.0.0.1:27700 127.0.0.1:27701 127.0.0.1:27702 127.0.0.1:27703 --s
 for m in 0 1 2 3; do pbftctl join cluster/127.0.0.1_2770$m.bundle --userspace --dir m$m >/dev/null; done
 trap 'signal KILL 0 1 2 3' EXIT
 start --retain 1s
-until grep -qs 'version is now' log; do sleep 0.1; done
+operator revision >/dev/null
 pbftctl change -c cluster/cluster.conf allow tenant write own/ allow tenant read shared/ \
 	share tenant 50 >next
 pbftctl sign next -c cluster/cluster.conf -k cluster/admin.key

@@ -15,8 +15,6 @@
 #	make.sh BIN snapshot && tar -cSJf snapshot-NAME.tar.xz *
 #	make.sh BIN origin && tar -cSJf origin-NAME.tar.xz *
 #	make.sh BIN bundle && tar -cSJf bundle-NAME.tar.xz *
-#
-# With STATE_FORMAT=2 in the environment the cluster has that state format, and the highest version.
 set -eu
 bin=$(realpath "$1")
 pids=() service=() settings=() size=()
@@ -49,8 +47,6 @@ elif [ $# -gt 1 ] && [ "$2" != members ] && [ "$2" != packed ]; then
 	service=(--service exec:./service)
 fi
 
-[ -z "${STATE_FORMAT-}" ] || settings+=(--set "StateFormat=$STATE_FORMAT")
-
 # start I [OPTION...]: start userspace replica I in the background
 start()
 {
@@ -78,9 +74,6 @@ if [ "${2-}" = members ]; then
 	cp present.conf cluster.conf
 fi
 for i in 0 1 2 3; do start $i --genesis; done
-for i in ${STATE_FORMAT:+0 1 2 3}; do
-	until grep -q 'the cluster version is now' "log$i"; do sleep 0.1; done
-done
 
 # The archive "members" has three epochs, of which replica 3 misses the last. Its file "next" holds
 # a further change that is signed but not submitted.
@@ -163,7 +156,7 @@ fi
 
 # The archive "mvcc" has a history that is purged up to revision 20 and compacted up to 30, a long
 # key, a value that is stored in three pieces, and two leases, of which one expires soon.
-# With STATE_FORMAT set, three clients also have large stored results.
+# Three clients also have large stored results.
 if [ "${2-}" = mvcc ]; then
 	for ((i = 0; i < 60; i++)); do
 		if ((i % 9 == 8)); then kv 100 del "key/$((i % 4))"; else kv 100 put "key/$((i % 4))" $i; fi
@@ -174,7 +167,7 @@ if [ "${2-}" = mvcc ]; then
 	printf 'then put key/0 both\nthen del key/1\n' | kv 100 txn
 	kv 100 put kept 1 --lease "$(kv 100 lease grant 1000000)"
 	kv 100 put expires 1 --lease "$(kv 100 lease grant 5)"
-	for i in ${STATE_FORMAT:+101 102 103}; do
+	for i in 101 102 103; do
 		printf 'then get key/0\n%.0s' {1..100} | kv "$i" txn >/dev/null
 	done
 	kv 100 compact 30
@@ -244,17 +237,16 @@ for ((i = 0; i < 1500; i++)); do
 done >records
 printf 'na\303\257ve\tvalue with '\''quotes'\'', "more" and trailing space \n' >>records
 kv 101 load records
-# With the argument "packed", wait until the cluster allows packed requests, which carry several
-# operations. Then put some into the journals, including ones with deferred results.
+# With the argument "packed", put packed requests, which carry several operations, into the journals,
+# including ones with deferred results.
 if [ "${2-}" = packed ]; then
-	until grep -q 'may now pack' log0; do kv 101 load records; done
 	"$bin/pipeline-model" cluster.conf keys/client-102.key 102 store 3000 1 >/dev/null
 	for key in chain1 large; do kv 102 del $key; done
 	for ((i = 0; i < 130; i++)); do kv 102 put checkpoints $i; done
 fi
-# With STATE_FORMAT set, write large values, because only then does the database store the hash sums
-# of their pages, with a log of the changes.
-for i in ${STATE_FORMAT:+1 2 3}; do kv 101 put "large/$i" "$(printf %09000d "$i")"; done
+# Write large values, because only then does the database store the hash sums of their pages, with a
+# log of the changes.
+for i in 1 2 3; do kv 101 put "large/$i" "$(printf %09000d "$i")"; done
 kv 102 cas first 1 2
 for i in 3 33 333; do kv 102 del "item/$(printf %05d $i)"; done
 
@@ -262,7 +254,7 @@ for i in 3 33 333; do kv 102 del "item/$(printf %05d $i)"; done
 end KILL 3
 for ((i = 0; i < 400; i++)); do printf 'later/%s\t%s\n' $i $i; done >later
 kv 103 load later
-for i in ${STATE_FORMAT:+1 2}; do kv 101 put "large/$i" "$(printf %09001d "$i")"; done
+for i in 1 2; do kv 101 put "large/$i" "$(printf %09001d "$i")"; done
 end KILL 0
 start 3
 kv 100 put second "after the first primary was killed"

@@ -23,4 +23,12 @@ check "make.sh stores a snapshot" stores cluster.conf make.sh snapshot
 check "make.sh stores bundles" stores bundles make.sh bundle
 check "make-joined.sh stores two machines" stores 2.bundle make-joined.sh
 check "make-roles.sh stores a cluster with roles" retry 300 stores backup make-roles.sh
+if build_release 0.5.0 pbftctl pbft-kv; then
+	bin=$old
+	for kind in power-cut view-change change-waits; do
+		check "make-crash.sh stores the kind $kind" stores dump.expected make-crash.sh $kind
+	done
+else
+	skip make-crash.sh "this tree has no history"
+fi
 done_testing

@@ -1,8 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Databases and journals of released versions must open with all their data.
+# Databases and journals of released versions must open with all their data. A daemon refuses those
+# of an older cluster version, which are then converted by the command that it has printed.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
+# shellcheck source=selftests/user/libconvert.sh
+. "$USER_TEST/selftests/user/libconvert.sh"
 
 stored()
 {
@@ -13,18 +16,35 @@ replayed() { grep -q 'journal in mode sync: [1-9][0-9]* records replayed' "log.$
 
 top=$dir
 
-# unpack ARCHIVE: unpack a released cluster into a new directory, enter it, and set $version to its
-# name
+# unpack ARCHIVE: enter_archive, with the test's own ports in here.conf
 unpack()
 {
-	version=$(basename "$1" .tar.xz)
-	mkdir "$top/$version"
-	cd "$top/$version" || bail "no directory"
-	tar -xSJf "$1" || bail "$1 cannot be unpacked"
+	enter_archive "$1"
 	# Change the ports, which may be in use if the test has no private network.
 	sed "s/:27700\$/:$port/; s/:27701\$/:$((port + 1))/; s/:27702\$/:$((port + 2))/
 		s/:27703\$/:$((port + 3))/" cluster.conf >here.conf
 	conf=here.conf client_conf=here.conf
+}
+
+# upgrade OTHERS OPTION...: convert the cluster, if its version needs that, by the command that a
+# daemon with these options prints. OTHERS are the databases and journals of the other replicas.
+upgrade()
+{
+	others=$1
+	shift
+	case $version in *-version[6-9]) return ;; esac
+	check "$version: a daemon refuses the files, and changes nothing" \
+		refuses 3 ': pbft-convert -c ' timeout 120 "$bin/pbftd" --userspace --exit-final "$@"
+	printed=$(sed -n "s|.*: \(pbft-convert .*\)\[DB JOURNAL\]\.\.\.\$|\1$others|p" "$err")
+	check "$version: the command in its message converts them" converts_by "$printed"
+}
+
+converts_by() { PATH=$bin:$PATH sh -c "$1" >"$out" && grep -q 'cluster is converted' "$out"; }
+
+# upgrade_stored [OPTION...]: the same for the files of make.sh
+upgrade_stored()
+{
+	upgrade 'db1 j1 db2 j2 db3 j3' -c "$conf" -k keys/replica-0.key --db db0 --journal j0 "$@"
 }
 
 # start_stored [OPTION...]: start four replicas on the unpacked databases and journals
@@ -44,6 +64,7 @@ stop_stored()
 
 for archive in "$USER_TEST"/selftests/released/cluster-*.tar.xz; do
 	unpack "$archive"
+	upgrade_stored
 	for i in 0 1 2 3; do
 		check "$version: the records of database $i can be read" stored db$i
 	done
@@ -63,6 +84,8 @@ is_full() { ! kv 100 put more "$(printf %050000d 0)" 2>err && grep -q full err; 
 # --map-size, and its single vote must not raise the limit.
 for archive in "$USER_TEST"/selftests/released/limit-*.tar.xz; do
 	unpack "$archive"
+	upgrade_stored --map-size 1M
+	check "$version: that command has the daemon's --map-size" [ -z "${printed##*--map-size 1048576 *}" ]
 	for i in 0 1 2 3; do ln -s db$i db.$i; done
 	start 0 --journal j0
 	for i in 1 2 3; do start $i --journal j$i --map-size 1M; done
@@ -80,6 +103,7 @@ for archive in "$USER_TEST"/selftests/released/service-*.tar.xz; do
 		continue
 	fi
 	unpack "$archive"
+	upgrade_stored --service exec:./service --service-time 1min --service-memory 2G
 	start_stored --service exec:./service
 	check "$version: the counter service continues from its stored counts" \
 		[ "$(kv 100 call 'counter 0') $(kv 101 call 'counter 3') $(kv 102 call last)" = '22 23 2' ]
@@ -96,6 +120,7 @@ for archive in "$USER_TEST"/selftests/released/members-*.tar.xz; do
 	unpack "$archive"
 	conf=cluster.conf
 	cp cluster.conf here.conf
+	upgrade_stored
 	start_stored
 	kv 100 -0 dump >dump.now
 	check "$version: a client follows the epoch certificates and reads all stored data" \
@@ -110,6 +135,7 @@ counted() { awk '$1 == "relay" { sum += $4 } END { print sum + 0 }' "$1"; }
 
 for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
 	unpack "$archive"
+	upgrade_stored
 	[ -f allowances.expected ] || echo 'refills 0' >allowances.expected
 	"$bin/open-request-table" db1 --quotas >quotas.now
 	check "$version: the quotas are read as they were stored" cmp allowances.expected quotas.now
@@ -130,6 +156,7 @@ has_expired() { ! kv 100 get expires >/dev/null 2>&1; }
 
 for archive in "$USER_TEST"/selftests/released/mvcc-*.tar.xz; do
 	unpack "$archive"
+	upgrade_stored --service mvcc
 	"$bin/pbftd" --dump-records --db db1 >records 2>err
 	check "$version: a dump of a database names its lease" grep -q '"kept" loses its lease' err
 	start_stored --service mvcc
@@ -150,6 +177,7 @@ for archive in "$USER_TEST"/selftests/released/version-*.tar.xz; do
 		continue
 	fi
 	unpack "$archive"
+	upgrade_stored --service exec:./service --next-service exec:./next
 	# Only replica 0 gets both versions of the service, so the voters cannot vote for the switch
 	# again. It must be stored in the released state.
 	for i in 0 1 2 3; do ln -s db$i db.$i; done
@@ -173,16 +201,14 @@ done
 
 for archive in "$USER_TEST"/selftests/released/origin-*.tar.xz; do
 	unpack "$archive"
+	upgrade_stored
 	rm -r db3
 	restore db3
-	"$bin/pbftd" --dump-head --db db3 >head.now
-	check "$version: a restore gives the same state as in that release" \
-		cmp head.expected head.now
 	start_stored
 	kv 100 -0 dump >dump.now
 	check "$version: the cluster has all that was stored" cmp dump.expected dump.now
-	check "$version: the restored replica accepts the origin of the others" \
-		within 120 at_least 3 last_exec 1
+	check "$version: a replica that is restored again joins the others" \
+		within 120 at_least 3 last_exec "$(field 0 checkpoint)"
 	stop_stored
 done
 
@@ -240,17 +266,15 @@ for archive in "$USER_TEST"/selftests/released/roles-*.tar.xz; do
 		skip "$version" "its ports are in its state, and in use here"
 		continue
 	fi
-	{ mkdir "$top/$version" && cd "$top/$version" && tar -xSJf "$archive"; } ||
-		bail "$archive cannot be unpacked"
+	enter_archive "$archive"
+	upgrade "$(printf 'm%s/r/db m%s/r/journal ' 1 1 2 2 3 3)" -c m0/r.conf -k m0/r.key \
+		--db m0/r/db --journal m0/r/journal --service mvcc
 	"$bin/pbftd" --dump-records --check --json --db m0/r/db >records 2>err
 	check_is "$version: a dump omits the keys of the unfinished deletion" "$(wc -l <records)" \
 		"$(wc -l <range.expected)"
 	client_conf=cluster/cluster.conf
 	check_roles "$version"
 	rm -r m0 m1 m2 m3
-	sed '/^StateFormat/d' rescued/cluster.conf >format1.conf
-	check "$version: a restore in state format 1 is refused" exits 1 'needs StateFormat = 2' \
-		"$bin/pbftctl" snapshot restore backup -c format1.conf --db format1
 	for i in 0 1 2 3; do
 		"$bin/pbftctl" join "rescued/127.0.0.1_2770$i.bundle" --userspace --dir m$i \
 			--restore backup >out || bail "$version: the snapshot cannot be restored"
@@ -267,6 +291,7 @@ for archive in "$USER_TEST"/selftests/released/redis-*.tar.xz; do
 		continue
 	fi
 	unpack "$archive"
+	upgrade_stored --service redis
 	start_stored --service redis
 	"$bin/pbft-redis" -c here.conf -k keys/client-100.key -l ./gateway 2>gateway.log &
 	gateway=$!
