@@ -25,7 +25,7 @@ rm -r m2 m3
 check "doctor says how to recover from the loss of a quorum" \
 	finds 0 quorum 'stop all remaining replicas.*"pbft-convert --rescue" and "pbftctl init --from"'
 stop 0 1
-check "the survivors' data is saved" quiet "$bin/pbft-convert" -c cluster/cluster.conf \
+check "the survivors' data is saved" pbft-convert -c cluster/cluster.conf \
 	--rescue rescued m0/r/db m0/r/journal m1/r/db m1/r/journal
 anew --from rescued
 for n in 0 1 2 3; do join_machine $n --restore rescued || bail "machine $n cannot join"; done

@@ -57,7 +57,7 @@ while read -r program options; do
 	check "$program $options" gives 0 $program $options
 done <<END
 pbftd --ba --bu=1 --ch --cl=x --co=x --dump-h --dump-r --e --f --gener=1 --genes --i=x --js --k=x
-pbftd --la --li=1 --ma=1G --me=1 --mi --ne=x --no-c --no-o --no-r --nu=1 --p=x --r=x --sel=1
+pbftd --la --li=1 --ma=1G --me=1 --ne=x --no-c --no-o --no-r --nu=1 --p=x --r=x --sel=1
 pbftd --re=x --sk=1.1 --sp=1 --st=x --sy=always --t --u --v --ve --ver
 pbft-kv --a=x --b --c=x --f=x --i=100 --j --k=x --l --n --o --p --q --r=1 --t=0 --w=1
 pbft-bench --cli=100 --clu=x --d=1 --hi=x --i=1 --j=x --l --n --on --op=1 --ra=1 --re=1 --sec=1
