@@ -1,10 +1,9 @@
-# shellcheck shell=sh disable=SC2154 # lib.sh sets the variables
+# shellcheck shell=sh disable=SC2154,SC2034 # lib.sh and the tests share the variables
 # SPDX-License-Identifier: GPL-2.0
 # Additions to lib.sh for the tests of pbft-convert, which run on the clusters in selftests/released.
 # The output of commands goes to the files $out and $err, outside the cluster's directory.
 
 out=$dir/out err=$dir/err
-# shellcheck disable=SC2034 # for the tests
 all='db0 j0 db1 j1 db2 j2 db3 j3'
 
 # enter_archive ARCHIVE: enter a new directory with its contents, and set $version to its name

@@ -13,7 +13,7 @@ cp twin/db3/data.mdb db3
 rm -r twin
 mv ../stored ../original
 
-renew() { cd "$dir" && rm -rf stored && cp -a --sparse=always original stored && cd stored; }
+renew() { cd "$dir" && rm -rf stored && cp -a original stored && cd stored || exit; }
 
 result()
 {
@@ -26,17 +26,17 @@ result()
 # A killed child may hold the locks for a moment longer.
 unlocked() { for file in db?/pbftd.lock j?; do flock -w 60 "$file" true || return; done; }
 
-# is_safe I: a daemon refuses this replica, unless its database and its journal are both converted
+# is_safe I: the replica is untouched, or wholly converted, or its daemon refuses it
 is_safe()
 {
-	if [ -e "db$1/data.mdb.unconverted" ] && [ ! -e "db$1/converting" ]; then
+	if [ ! -e "db$1/converting" ]; then
+		[ -e "db$1/data.mdb.unconverted" ] || { cmp "db$1/data.mdb" "../original/db$1/data.mdb"; return; }
 		"$bin/pbftctl" journal dump "j$1" | grep -q STABLE
 		return
 	fi
 	timeout 60 "$bin/pbftd" --userspace --exit-final -c cluster.conf -k "keys/replica-$1.key" \
 		--db "db$1" --journal "j$1" --service mvcc 2>"$err"
-	[ $? = 3 ] && grep -q pbft-convert "$err" || return
-	! grep -q 'has not finished' "$err" || unfinished=$((unfinished + 1))
+	[ $? = 3 ] && grep -q 'run pbft-convert again' "$err" && unfinished=$((unfinished + 1))
 }
 
 { renew && converts $all && result >../expected; } || bail "the cluster does not convert"

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # Four loaded replicas lose their power, and every subset of them is rescued. A seed chooses when
 # each one dies, and whether one has failed before. SEED is the first seed, and SEEDS their number.
-# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+# shellcheck source=selftests/user/lib.sh disable=SC2317,SC2086 # called by name; ids have no spaces
 . "${0%/*}/../lib.sh"
 export LC_ALL=C TMPDIR="$dir"
 
@@ -116,7 +116,6 @@ for seed in $(seq "$first" $((first + ${SEEDS:-3} - 1))); do
 			printf " %d %s", (at + i * step) % 4, pick(2) ? 0 : pick(30) / 1000
 	}')
 	diag "SEED=$seed: $plan"
-	# shellcheck disable=SC2086 # the plan has several words
 	cut_power $plan
 	sed 's/^Id = 0x.*/Id = 0x1/' cluster.conf >new.conf
 	writes=$((writes + $(acked)))
