@@ -17,7 +17,8 @@ renew() { cd "$dir" && rm -rf stored && cp -a original stored && cd stored || ex
 
 result()
 {
-	find . ! -name lock.mdb | sort
+	# A kill can leave the temporary file of a mark, which nothing reads.
+	find . ! -name lock.mdb ! -name 'converting.*' | sort
 	cksum db?/data.mdb.unconverted
 	for i in 0 1 2; do "$bin/pbftd" --dump-head --db db$i --service mvcc; done
 	for i in 0 1 2 3; do "$bin/pbftctl" journal dump j$i; done

@@ -187,7 +187,13 @@ for archive in "$USER_TEST"/selftests/released/version-*.tar.xz; do
 	stop_stored
 done
 
-restore() { "$bin/pbftctl" snapshot restore backup -c cluster.conf --db "$1" --json >restored.json; }
+# The file of a new cluster must say whether that encrypts.
+restore()
+{
+	sed 's/^\[Cluster\]$/&\nEncrypt = no/' cluster.conf >new.conf &&
+		"$bin/pbftctl" snapshot restore backup -c new.conf --db "$1" --json >restored.json
+}
+
 id_in() { sed -n 's/.*"id": *"\([0-9a-f]*\)".*/\1/p' "$1"; }
 has_id() { [ -n "$(id_in saved.json)" ] && [ "$(id_in restored.json)" = "$(id_in saved.json)" ]; }
 
@@ -203,7 +209,7 @@ for archive in "$USER_TEST"/selftests/released/origin-*.tar.xz; do
 	unpack "$archive"
 	upgrade_stored
 	rm -r db3
-	restore db3
+	restore db3 || bail "$version: the snapshot cannot be restored"
 	start_stored
 	kv 100 -0 dump >dump.now
 	check "$version: the cluster has all that was stored" cmp dump.expected dump.now
