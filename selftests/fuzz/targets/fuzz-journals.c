@@ -126,7 +126,6 @@ static void configure(const struct setup *setup)
 
 	pbft_config_default(cfg);
 	cfg->n = N;
-	cfg->clients_max = 128;	/* the default makes each run slow */
 	cfg->cluster = le64_to_cpu(setup->cluster) ?: 1;
 	cfg->epoch = 1;
 	cfg->k = setup->small_window ? 8 : 64;

@@ -48,6 +48,12 @@ static void fill(void)
 		      &(struct pbft_voter_op){ PBFT_TICK_MAGIC, cpu_to_le64(U64_MAX) }, 16);
 }
 
+/* The leak detector does not see the pointers that an open store keeps in mapped memory. */
+static void close_store(void)
+{
+	pbft_store_close(st);
+}
+
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
 	struct pbft_store_opts opts;
@@ -58,6 +64,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	opts.service = &pbft_service_mvcc;
 	opts.voters = pbft_voters_init(&voters, &(struct pbft_config){ .n = 1 });
 	fuzz_check(!pbft_apply_open(&st, &opts, err, sizeof(err)), "%s", err);
+	atexit(close_store);
 	st->apply->execute_vote = pbft_vote_execute;
 	fill();
 	apply(DB_CLIENT + 2, 1, "", 1);

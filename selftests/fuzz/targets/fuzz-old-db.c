@@ -3,8 +3,8 @@
  * Fuzzes how pbft-convert describes and copies a database of any format. It must refuse with a
  * message, or make a copy that the store may open, and it must leave the original as it is.
  *
- * The input is a list of records: a byte for the table, a byte for the key's length, 16 bits for the
- * value's length, the key and the value. fuzz-db.c says why LMDB's pages are not fuzzed.
+ * The input is a list of records: a byte for the table, a byte for the key's length, 16 bits for
+ * the value's length, the key and the value. fuzz-db.c says why LMDB's pages are not fuzzed.
  */
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -93,7 +93,8 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	fuzz_check(!mkdir(s.work, 0700), "%s: %m", s.work);
 	rc = pbft_db_describe(&s) ?: pbft_db_copy(&s);
 	if (rc)
-		fuzz_check((rc == -EUCLEAN || rc == -EINVAL) && s.why[0], "error %d: %s", rc, s.why);
+		fuzz_check((rc == -EUCLEAN || rc == -EINVAL) && s.why[0], "error %d: %s", rc,
+			   s.why);
 	else
 		check_copy(&s);
 	pbft_db_remove_copy(s.work);
