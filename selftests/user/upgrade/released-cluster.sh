@@ -214,7 +214,7 @@ for archive in "$USER_TEST"/selftests/released/origin-*.tar.xz; do
 	kv 100 -0 dump >dump.now
 	check "$version: the cluster has all that was stored" cmp dump.expected dump.now
 	check "$version: a replica that is restored again joins the others" \
-		within 120 at_least 3 last_exec "$(field 0 checkpoint)"
+		within 120 at_least 3 last_exec "$(sed -n 's/.*after batch \([0-9]*\).*/\1/p' "$out")"
 	stop_stored
 done
 
