@@ -25,7 +25,7 @@ keep_saving()
 }
 
 client_ids=100-163
-plain_cluster ReadOnly=yes StateFormat=2
+plain_cluster ReadOnly=yes
 "$bin/bench-fill" db.0 "$(sed -n 's/^Id = //p' cluster.conf | head -n 1)" "$KEYS" || exit 1
 for i in 1 2 3; do cp -r db.0 db.$i; done
 start_all

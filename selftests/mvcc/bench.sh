@@ -87,7 +87,7 @@ report()
 
 [ "$system" != etcd ] || use_etcd
 client_ids=100-299
-plain_cluster ReadOnly=yes StateFormat=2 InlineMax=16384 \
+plain_cluster ReadOnly=yes InlineMax=16384 \
 	"Timeout=$([ "$system" = kernel ] && echo 10s || echo 1s)"
 
 for _ in $(seq "$ROUNDS"); do

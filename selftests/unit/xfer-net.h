@@ -52,7 +52,7 @@ extern u64 clock_now, clock_step;
 void network(struct pbft_store *source, struct pbft_store *sink);
 /* Restart peer @id with the store @source. */
 void serves(u32 id, struct pbft_store *source);
-/* Give all peers NO_CHANGES, so that pages of state format 2 are fetched by their sketches. */
+/* Give all peers NO_CHANGES, so that pages of keys are fetched by their sketches. */
 void serve_no_changes(void);
 void network_end(void);
 

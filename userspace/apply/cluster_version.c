@@ -13,7 +13,12 @@ union record {
 	u64 number[sizeof(struct pbft_cluster_version) / sizeof(u64)];
 };
 
-bool pbft_apply_excludes_earlier_releases(const struct pbft_store *st)
+/*
+ * Does the store's content prove that every voter supports a cluster version above 0? Yes if the
+ * store has a service with leases or uses state format 2, because releases that know only version 0
+ * support neither.
+ */
+static bool excludes_version_0(const struct pbft_store *st)
 {
 	return pbft_has_rule(0, SUMMED) || pbft_service_of(st)->tick || !st->opts.flat_digest;
 }
@@ -28,7 +33,7 @@ int pbft_apply_cluster_version(struct pbft_store *st, struct pbft_cluster_versio
 
 	*v = r.is;
 	/* A restore from a snapshot keeps the enabled version, but not the votes. */
-	v->active = max_t(u64, v->active, enabled ?: pbft_apply_excludes_earlier_releases(st));
+	v->active = max_t(u64, v->active, enabled ?: excludes_version_0(st));
 	return err;
 }
 

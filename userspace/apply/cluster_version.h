@@ -23,13 +23,6 @@ struct pbft_cluster_version {
 };
 
 /*
- * Does the store's content prove that every voter supports a cluster version above 0? Yes if the
- * store has a service with leases or uses state format 2, because releases that know only version 0
- * support neither.
- */
-bool pbft_apply_excludes_earlier_releases(const struct pbft_store *st);
-
-/*
  * Read the cluster version, or execute a voter's vote to raise it. Both return 0, or -errno with a
  * message in st->err.
  */

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # A cluster with the defaults of pbft-cluster(5): SipHash, no encryption,
-# ordered reads, state format 1, and daemons without the cluster file. It must survive a Byzantine
+# ordered reads, and daemons without the cluster file. It must survive a Byzantine
 # primary, rotate a key, bring back a replica that has lost its state, and mask a damaged value.
 # shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh; functions are called by name
 . "$(dirname "$0")/../../lib.sh"
@@ -33,12 +33,12 @@ history_suite rejoining
 check "with --tentative, it executes batches before they are committed" retry "$WAIT_MAX" is_tentative
 agree_suite 0 1 2 3
 
-# State format 1 has a digest of each value, and two equal replies suffice without ReadOnly.
+# Two equal replies suffice without ReadOnly.
 end "$(daemon_pid 3)"
 for at in $(places straight-needle "$T/$NAME-db3/data.mdb"); do
 	flip "$T/$NAME-db3/data.mdb" $((at + 3))
 done
-check "pbftd --check finds a damaged value" refused "a value does not match its digest" \
+check "pbftd --check finds a damaged value" refused "a page does not match its digest" \
 	in_ns 3 timeout -k 5 60 pbftd -i "$NAME" --db "$T/$NAME-db3" --check
 start_daemon 3
 check "a daemon without --check starts" wait_field 3 bound = true

@@ -24,7 +24,7 @@ is_refused()
 need_module
 KINDS='k k k k'
 make_net 4
-make_conf 4 ReadOnly=yes StateFormat=2 CheckpointInterval=8 Window=32
+make_conf 4 ReadOnly=yes CheckpointInterval=8 Window=32
 add_admin
 for i in 0 1 2 3; do
 	background "pbftd-$i" ip netns exec "$NS$i" pbftd -i "$NAME" -c "$CONF" --service mvcc \

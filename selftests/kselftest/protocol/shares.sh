@@ -24,7 +24,7 @@ waits_little()
 need_module
 KINDS='k u k u'
 make_net 4
-make_conf 4 ReadOnly=yes StateFormat=2 CheckpointInterval=8 Window=32 Timeout=8s
+make_conf 4 ReadOnly=yes CheckpointInterval=8 Window=32 Timeout=8s
 add_admin
 for i in 0 1 2 3; do
 	case $i in 0 | 2) where="-i $NAME" ;; *) where="--userspace --status $T/$NAME-status$i" ;; esac

@@ -397,7 +397,7 @@ static void test_damage(void)
 	ok(!run_to_end(RUN("--dump-head", "--check", "--db", db), text, sizeof(text)) &&
 	   strstr(text, "root "), "--check passes an intact database");
 	ok(spoil(db, "key-7", filler(7)), "the test flips a bit of a stored value");
-	refused("--check finds the flipped bit", "a value does not match its digest", 1,
+	refused("--check finds the flipped bit", "a page does not match its digest", 1,
 		RUN("--dump-head", "--check", "--db", db));
 }
 

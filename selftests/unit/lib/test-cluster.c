@@ -325,7 +325,7 @@ static void test_settings(void)
 	check_printed(printed_all, printed_all, "a file with every setting");
 	parse(&old, HEAD REPLICAS, err, sizeof(err));
 	for_each_setting(k) {
-		if (k->flags & PBFT_SF_ADMIN)
+		if (k->flags & PBFT_SF_ADMIN || k->kind == PBFT_VALUE_FORMAT)
 			continue;
 		new = old;
 		*((u8 *)&new + k->offset) ^= 2;
@@ -333,9 +333,9 @@ static void test_settings(void)
 		   "a reload cannot change %s", k->name);
 	}
 	new = old;
-	new.state_format = 1;
+	new.state_format = 2;
 	ok(!pbft_cluster_check_reload(&old, &new, 0, err, sizeof(err)),
-	   "a reload may add StateFormat with its default value");
+	   "a reload may change StateFormat, which has no effect");
 	pbft_cluster_free(&old);
 }
 

@@ -73,15 +73,7 @@ check "syncconf refuses to change the window of a running replica" \
 mv err real
 ctl syncconf ./db.0 cluster.conf --dry-run
 check "syncconf --dry-run prints the same error as syncconf" cmp err real
-sed 's/^StateFormat.*/StateFormat = 1/' new.conf >cluster.conf
-for command in 'reload ./db.0' 'syncconf ./db.0 cluster.conf'; do
-	# shellcheck disable=SC2086 # a list of words
-	check "${command%% *} refuses another StateFormat" ends 1 'StateFormat cannot change' $command
-done
-sed '/^StateFormat/d' new.conf >cluster.conf
-check "a reload accepts a file that leaves StateFormat out" ctl reload ./db.0
 cp new.conf cluster.conf
-check "and then the original file again" ctl reload ./db.0
 check "setconf refuses the key of another replica" \
 	ends 1 'has id 1, which cannot change to 2' \
 	setconf ./db.1 new.conf --key keys/replica-2.key

@@ -151,15 +151,13 @@ check "a replica of the split cluster logs that the snapshots differ" \
 
 # ---- damage to a value that was written after the last checkpoint
 
-for format in 1 2; do
-	stop_all
-	rm -rf db.* keys damaged
-	plain_cluster Heartbeat=5min StateFormat=$format
-	start_all --sync always
-	kv 100 put key8 changed && caught_up
-	stop_all
-	sed -i 's/changed/chanGed/g' db.0/data.mdb
-	check "format $format: a database with a damaged new value is not saved" \
-		refuses 'database is damaged' save ./db.0 fourth
-done
+stop_all
+rm -rf db.* keys damaged
+plain_cluster Heartbeat=5min
+start_all --sync always
+kv 100 put key8 changed && caught_up
+stop_all
+sed -i 's/changed/chanGed/g' db.0/data.mdb
+check "a database with a damaged new value is not saved" \
+	refuses 'database is damaged' save ./db.0 fourth
 done_testing

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # The store's limit before the voters have voted on it. It must not depend on when a voter starts,
-# or on the --map-size with which a voter restarts. Most cases concern state format 1.
+# or on the --map-size with which a voter restarts.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libmembers.sh
@@ -65,18 +65,16 @@ stop_all
 
 # All voters crash before their first checkpoint, and restart with a size that the store exceeds.
 # They must execute the log again under the limit that applied the first time.
-for format in 1 2; do
-	rm -rf db.* journal.* conf.* keys
-	new_cluster Window=128 CheckpointInterval=64 Heartbeat=1min StateFormat=$format
-	for m in 0 1 2 3; do boot $m --genesis; done
-	kv 101 -q load table || bail "the cluster does not answer: $(tail -n 1 log.0)"
-	halt KILL 0 1 2 3
-	for m in 0 1 2 3; do boot $m --map-size 1M; done
-	check "acknowledged records survive a restart with a smaller --map-size (format $format)" \
-		kv 102 -q verify table
-	check "the smaller --map-size applies after the vote (format $format)" within 120 is_full
-	stop_all
-done
+rm -rf db.* journal.* conf.* keys
+new_cluster Window=128 CheckpointInterval=64 Heartbeat=1min
+for m in 0 1 2 3; do boot $m --genesis; done
+kv 101 -q load table || bail "the cluster does not answer: $(tail -n 1 log.0)"
+halt KILL 0 1 2 3
+for m in 0 1 2 3; do boot $m --map-size 1M; done
+check "acknowledged records survive a restart with a smaller --map-size" \
+	kv 102 -q verify table
+check "the smaller --map-size applies after the vote" within 120 is_full
+stop_all
 
 # The voters lose their databases in turn, and each restarts with a --map-size that the store
 # exceeds. Each replays its journal from the start, and must apply the cluster's initial store limit
@@ -97,11 +95,10 @@ caught_up
 check "voters with a new database and a smaller --map-size compute the same state" no_mismatch
 stop_all
 
-# No earlier release can run state format 2, so in that format the limit before the vote is always
-# the default, and never the daemon's own --map-size.
+# The limit before the vote is the default, and never the daemon's own --map-size.
 rm -rf db.* journal.* conf.* status.* keys
-new_cluster StateFormat=2
+new_cluster
 boot 0 --genesis --map-size 1M
-check "in state format 2, the limit before the vote is the default" \
+check "the limit before the vote is the default" \
 	within 60 at_least 0 state_limit $((16 << 30))
 done_testing

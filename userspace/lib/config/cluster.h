@@ -103,10 +103,7 @@ struct pbft_cluster {
 	u32 mtu;
 	u64 recovery;		/* interval of proactive recovery, in ns; 0: never */
 	u32 open_clients;
-	/*
-	 * The state format of a new database. It is 0 if StateFormat is not set, which selects
-	 * format 1.
-	 */
+	/* This has no effect, but a stored file is printed with it. It is 0 if it is not set. */
 	u32 state_format;
 	u32 n_replicas;
 	struct pbft_node replicas[PBFT_N_MAX];	/* by id; standbys follow the voters */

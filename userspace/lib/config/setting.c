@@ -109,14 +109,11 @@ const char *pbft_setting_text(char text[PBFT_VALUE_TEXT_LEN], const struct pbft_
 bool pbft_setting_changes(const struct pbft_setting_info *k, const struct pbft_cluster *old,
 			  const struct pbft_cluster *new)
 {
-	u64 was, is;
-
 	if (k->kind == PBFT_VALUE_MAC)
 		return strcmp(field_of(k, old), field_of(k, new));
-	was = pbft_setting_value(k, old);
-	is = pbft_setting_value(k, new);
-	/* A file without StateFormat, such as the output of pbftctl showconf, fits any database. */
-	return k->kind == PBFT_VALUE_FORMAT ? is && is != (was ?: 1) : is != was;
+	/* StateFormat has no effect. */
+	return k->kind != PBFT_VALUE_FORMAT &&
+	       pbft_setting_value(k, old) != pbft_setting_value(k, new);
 }
 
 void pbft_cluster_inherit(struct pbft_cluster *c, const struct pbft_cluster *from)

@@ -35,7 +35,7 @@ struct pbft_daemon_health *pbft_daemon_health_fetch(const struct pbft_cluster *c
 	const int fd = pbft_daemon_connect(c, self);
 	const bool got = s && fd >= 0 && !fcntl(fd, F_SETFL, 0) &&
 			 !setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) &&
-			 recv(fd, s, sizeof(*s), MSG_WAITALL) >= (ssize_t)size;
+			 recv(fd, s, sizeof(*s), MSG_WAITALL) == sizeof(*s);
 
 	if (fd >= 0)
 		close(fd);

@@ -35,11 +35,7 @@
 #define PBFT_DF_STORE_FULL	(1u << 14)
 /* net.core.rmem_max or wmem_max has limited the socket buffers of the userspace replica. */
 #define PBFT_DF_SHORT_BUFFERS	(1u << 15)
-/* The StateFormat of the cluster file with which the daemon started. Netlink does not carry it. */
-#define PBFT_DF_FORMAT_1	(1u << 16)
-#define PBFT_DF_FORMAT_2	(1u << 17)
-/* The cluster version keeps machines of release 0.1.0 from becoming voters. */
-#define PBFT_DF_VERSION_3	(1u << 18)
+/* The bits 16 to 18 are reserved, because release 0.5.0 sets them. */
 /* The service keeps a history, and neither Retain nor --retain is given. */
 #define PBFT_DF_NO_RETAIN	(1u << 19)
 #define PBFT_DF_EMPTY_ROLE	(1u << 20)	/* a client has a role that allows nothing */
@@ -102,9 +98,8 @@ struct pbft_daemon_extra {
 } __packed;
 
 #define PBFT_RELEASE_LEN	16
-#define PBFT_RELEASE_UNNAMED	"0.1.0"
 
-/* What a standby publishes. Those of release 0.1.0 end before @release. */
+/* What a standby publishes. */
 struct pbft_standby_report {
 	struct pbft_daemon_report report;
 	char release[PBFT_RELEASE_LEN];
@@ -131,10 +126,10 @@ struct pbft_daemon_health {
 		char endpoint[PBFT_ENDPOINT_TEXT_LEN];
 		struct pbft_daemon_report report;
 	} of[PBFT_N_MAX];
-	/* The releases of the standbys. A daemon of release 0.1.0 does not send this. */
+	/* The releases of the standbys. */
 	char release[PBFT_N_MAX][PBFT_RELEASE_LEN];
 	struct pbft_daemon_extra extra[PBFT_N_MAX];
-	struct pbft_share_reports shares;	/* of this daemon; none before release 0.5.0 */
+	struct pbft_share_reports shares;	/* of this daemon */
 };
 
 /*

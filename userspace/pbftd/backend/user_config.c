@@ -184,7 +184,6 @@ static int replace_cluster(struct user *u, struct pbft_cluster *c, char *err, si
 		pbft_cluster_close(c);
 		return rc;
 	}
-	c->state_format = u->cluster->state_format;	/* @c may omit it */
 	/*
 	 * Voters vote on the store's size limit under reserved client ids. Carry those ids over to
 	 * the new configuration. If that fails, pbft_user_add_limit_clients() adds them later.

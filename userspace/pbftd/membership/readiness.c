@@ -212,10 +212,7 @@ static bool clock_is_off(const struct pbft_readiness *r, const struct pbft_voter
 	return skew && pbft_has_survivor(v, differ);
 }
 
-/*
- * Check that this machine can run the voters' service and state. Voters of earlier releases publish
- * nothing to check against, in which case the checks pass.
- */
+/* Check that this machine can run the voters' service and state. */
 static int check_requirements(const struct pbft_readiness *r, struct pbft_node_config *p,
 			      const struct pbft_store *st, const struct pbft_cluster *next)
 {

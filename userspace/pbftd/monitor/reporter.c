@@ -166,8 +166,7 @@ static void receive_standby_report(struct pbft_reporter *r, const struct pbft_ce
 		if (got.report.clock != old->clock)
 			r->received_at[id] = now;
 		*old = got.report;
-		memcpy(r->reports.release[id], got.release[0] ? got.release :
-		       (const char [PBFT_RELEASE_LEN]) { PBFT_RELEASE_UNNAMED }, PBFT_RELEASE_LEN);
+		memcpy(r->reports.release[id], got.release, PBFT_RELEASE_LEN);
 	}
 }
 

@@ -340,10 +340,6 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 	};
 	r->flags = cpu_to_le32(c->file_flags | put_membership(c, r, now) | (b ? replica_flags(b) : 0) |
 			       (program->binary ? PBFT_DF_PROGRAM_BINARY : 0));
-	if (file)
-		r->flags |= cpu_to_le32(file->state_format == 2 ? PBFT_DF_FORMAT_2 : PBFT_DF_FORMAT_1);
-	if (c->store)
-		r->flags |= cpu_to_le32(PBFT_DF_VERSION_3);
 	if (c->store && pbft_service_of(c->store)->retain && !c->o->retain_given &&
 	    !(file && file->retain))
 		r->flags |= cpu_to_le32(PBFT_DF_NO_RETAIN);

@@ -9,7 +9,6 @@
 #include "lib/cli/default_paths.h"
 #include "lib/config/resolve.h"
 #include "lib/config/setting.h"
-#include "lib/health/daemon_report.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 static bool same_node(const struct pbft_node *a, const struct pbft_node *b)
@@ -97,26 +96,6 @@ static void to_addresses(const struct command *cmd, struct pbft_cluster *c,
 	}
 }
 
-/* Fill in what netlink does not tell about @in: from its daemon, or else from the new file @c. */
-static void complete(struct pbft_nl_instance *in, const struct pbft_cluster *c)
-{
-	struct pbft_daemon_health *s = pbft_daemon_health_fetch(&in->cluster, in->st.self);
-	const u32 flags = s ? le32_to_cpu(s->of[in->st.self].report.flags) : 0;
-
-	pbft_cluster_inherit(&in->cluster, c);
-	if (flags & (PBFT_DF_FORMAT_1 | PBFT_DF_FORMAT_2))
-		in->cluster.state_format = flags & PBFT_DF_FORMAT_2 ? 2 : 1;
-	free(s);
-}
-
-static bool daemon_setting_differs(const struct pbft_cluster *a, const struct pbft_cluster *b)
-{
-	for_each_setting(k)
-		if (!k->attr && !(k->flags & PBFT_SF_ADMIN) && pbft_setting_changes(k, a, b))
-			return true;
-	return false;
-}
-
 static int sync_to(const struct command *cmd, const char *name, struct pbft_cluster *c,
 		   bool dry_run, bool keep_listen)
 {
@@ -134,7 +113,7 @@ static int sync_to(const struct command *cmd, const char *name, struct pbft_clus
 		return rc;
 	}
 	to_addresses(cmd, c, in, keep_listen);
-	complete(in, c);
+	pbft_cluster_inherit(&in->cluster, c);
 	setup = (struct pbft_nl_setup){
 		.cluster = c,
 		.self = in->st.self,
@@ -146,13 +125,8 @@ static int sync_to(const struct command *cmd, const char *name, struct pbft_clus
 	} else if (pbft_cluster_check_key_leak(&in->cluster, c, in->st.self, err, sizeof(err))) {
 		rc = failed(cmd, "%s: %s", name, err);
 	} else if (diff(&in->cluster, c)) {
-		/*
-		 * Normally the module checks whether the change is allowed. We must check it
-		 * ourselves in a dry run, which sends the module nothing. We must also do so if
-		 * a setting changes that the module does not know.
-		 */
-		if ((dry_run || daemon_setting_differs(&in->cluster, c)) &&
-		    in->st.state != PBFT_STATE_DOWN &&
+		/* The module checks whether a change is allowed, but a dry run sends it nothing. */
+		if (dry_run && in->st.state != PBFT_STATE_DOWN &&
 		    pbft_cluster_check_reload(&in->cluster, c, in->st.self, err, sizeof(err)))
 			rc = failed(cmd, "%s: %s", name, err);
 		else if (!dry_run && pbft_nl_set(nl, name, &setup))

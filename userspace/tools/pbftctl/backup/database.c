@@ -55,8 +55,8 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
 }
 
 /*
- * Ask the replica for an early checkpoint. Ignore errors, for example from an older release,
- * because even an idle cluster reaches its next checkpoint through empty heartbeat batches.
+ * Ask the replica for an early checkpoint. Ignore errors, because even an idle cluster
+ * reaches its next checkpoint through empty heartbeat batches.
  */
 static void force_checkpoint(const struct database *db)
 {

@@ -192,12 +192,10 @@ static int write_bundles(const struct init *in)
 
 	strcpy(b.service, in->service);
 	b.made = clock_ns(CLOCK_REALTIME) / NSEC_PER_SEC;
-	if (in->from)
+	if (in->from) {
 		pbft_to_hex(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
-	/* Earlier releases refuse a bundle with a time. They refuse these three cases anyway. */
-	if (in->from &&
-	    (in->retain || in->revision || in->snapshot.enabled >= PBFT_SINCE_PROPOSED_TIME))
 		b.time = clock_ns(CLOCK_REALTIME);
+	}
 	for (u32 i = 0; !rc && i < in->n; i++) {
 		memcpy(b.key, in->machine[i].key.key, sizeof(b.key));
 		bundle_name(name, in->machine[i].endpoint);
@@ -273,8 +271,6 @@ static void report(const struct init *in)
 		       pbft_value_text(name, PBFT_VALUE_RETENTION, in->retain));
 	if (in->revision)
 		printf("Each later restore of a snapshot from before now needs --after-revision too.\n");
-	if (in->snapshot.members.now && in->retain && !in->snapshot.members.now->retain)
-		printf("Clients of earlier releases cannot read that setting: upgrade them first.\n");
 	if (in->snapshot.members.now)
 		printf("Applications keep their keys and roles: give them %s, and restart them.\n",
 		       in_dir(in, "cluster.conf"));
