@@ -33,7 +33,7 @@ start_tenant()
 start_tenants()
 {
 	join_all
-	logs 0 'the cluster version is now' || bail "the cluster does not reach version 3"
+	logs 0 'the cluster version is now' || bail "the cluster does not begin"
 	start_tenant kubernetes "$kubernetes"
 	start_tenant patroni "$patroni" "$@"
 }

@@ -95,6 +95,7 @@ static void agree_on_end(void)
 	batch(3, 100, false);
 	for (u32 id = 0; id < 4; id++) {
 		make_ready(&st->members, id, 1000 + id, NULL);
+		((u8 *)&next_op)[next_op_len++] = PBFT_CLUSTER_VERSION_MAX;
 		batch(4 + id, MEMBER_CLIENT(id), id == 3);
 	}
 	ok(safe_seq == 16,

@@ -39,10 +39,8 @@ static void test_steps(void)
 	const char *rules = "allow r read %00%2A\nallow r write b\nassign 101 r\n";
 	u32 len;
 
-	ok(!change("allow r read a") && !change("assign 101 all"), "the steps need cluster version 3");
-	m.version = 3;
 	make_change(m.now, "allow r read a", "1");
-	ok(!accepted(), "they need enough signatures");
+	ok(!accepted(), "the steps need enough signatures");
 	change("assign 101 all");
 	len = m.len;
 	ok(change("assign 101 r allow r read b allow r write %62 allow r read %00%2a") &&

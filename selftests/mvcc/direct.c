@@ -90,7 +90,7 @@ struct mvcc_reader direct_execute(u32 id, const void *op, u32 len)
 	u32 n;
 
 	for (n = 0; n < direct.load_count; n++)
-		reqs[n] = request(CLIENT + 2, direct.load.data, direct.load.len);
+		reqs[n] = request(DIRECT_LOADER, direct.load.data, direct.load.len);
 	reqs[n] = request(id, op, len);
 	apply(reqs, n + 1);
 	return (struct mvcc_reader){ results.bytes.data + results.r[n].off, results.r[n].len, false };

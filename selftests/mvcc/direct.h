@@ -13,6 +13,7 @@
 #include "services/mvcc/mvcc.h"
 
 #define DIRECT_TIMEOUT	NSEC_PER_SEC
+#define DIRECT_LOADER	102	/* the client that submits direct.load */
 #define TEXT(s)		pbft_slice_of(s)
 
 struct direct {

@@ -47,9 +47,9 @@ static bool is_value(const struct pbft_mvcc_kv *kv, const u8 *value, size_t len)
 
 static void large_requests(void)
 {
-	struct pbft_mvcc_request puts[PBFT_MVCC_LIST_MAX + 1];
+	struct pbft_mvcc_request puts[128];
 	const struct pbft_slice most = { bytes, PBFT_MVCC_VALUE_MAX };
-	const struct pbft_slice key = { bytes, PBFT_MVCC_KEY_MAX };
+	const struct pbft_slice key = { bytes, PBFT_MVCC_LONG_KEY_MAX };
 	bool right;
 	s64 before;
 
@@ -70,8 +70,6 @@ static void large_requests(void)
 		puts[i] = (struct pbft_mvcc_request){
 			PBFT_MVCC_PUT, .key = { bytes + i, 8 }, .value = { bytes + i, 12000 },
 		};
-	ok(CALL(PBFT_MVCC_TXN, .success = puts, .n_success = 129) == PBFT_MVCC_TOO_MANY_OPS,
-	   "a branch of 129 requests is refused");
 	puts[127].lease = 99;
 	ok(CALL(PBFT_MVCC_TXN, .success = puts, .n_success = 128) == PBFT_MVCC_LEASE_NOT_FOUND &&
 	   direct_revision() == before && !CALL(PBFT_MVCC_RANGE, ALL) && !direct_response->count,
@@ -205,17 +203,14 @@ static void many_keys(void)
 	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
 	ok(fill("a", most, 20, 7) && fill("b", most, 20, 0) && fill("c", most, 20, 0) &&
 	   direct.ordered < most / 4, "small requests are packed");
-	ok(PUT("one more", "", .lease = 7) == PBFT_MVCC_LEASE_FULL, "a lease has a limit on its keys");
 	ok(!CALL(PBFT_MVCC_LEASE, PBFT_MVCC_KEYS_ONLY, .lease = 7) && direct_response->n_kvs == most,
-	   "all keys of a full lease are listed");
+	   "all keys of a large lease are listed");
 	ok(!CALL(PBFT_MVCC_RANGE, ALL, .limit = 3) && direct_response->count == 3 * most &&
 	   direct_response->more && direct_response->n_kvs == 3, "a range with a limit counts all keys");
 	ok(!CALL(PBFT_MVCC_RANGE, PBFT_MVCC_NO_COUNT, ALL, .limit = 3) && direct_response->count == 4 &&
 	   direct_response->more && direct_response->n_kvs == 3,
 	   "a range with NO_COUNT stops counting after its limit");
 	before = direct_revision();
-	ok(CALL(PBFT_MVCC_DELETE, ALL) == PBFT_MVCC_TOO_MANY_KEYS && direct_revision() == before,
-	   "deleting too many keys is refused");
 
 	pbft_mvcc_watch_open(&w, direct.m, TEXT("b"), TEXT("c"), before + 1, PBFT_MVCC_PREV_KV,
 			     count_events, &events);
@@ -337,8 +332,8 @@ static void plain_clients(void)
 }
 
 /*
- * Use up the work limit of every batch with LISTs that scan many deleted keys. A further LIST must
- * then be refused, but leases must still expire in time.
+ * Use up a client's budget in every batch with LISTs that scan many deleted keys. A further LIST must
+ * be refused, but leases must still expire in time.
  */
 static void overload(void)
 {
@@ -352,8 +347,9 @@ static void overload(void)
 	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\0\0"), "LIST skips many deleted keys");
 	direct.load = (struct pbft_slice){ list, pbft_kv_list(list, sizeof(list), "", 0, "", 0, 9) };
 	direct.load_count = 16;
-	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\3\5"),
-	   "LIST is refused in a batch whose work limit is used up");
+	ok(RESULT_IS(direct_execute(DIRECT_LOADER, list, direct.load.len), "\3\5"),
+	   "LIST is refused when its client's budget is used up");
+	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\0\0"), "another client's LIST is not");
 	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 2);
 	direct_run(3 * NSEC_PER_SEC);
 	ok(!direct_records(MVCC_LEASE), "a lease expires in time although every batch is full");

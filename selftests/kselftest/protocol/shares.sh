@@ -32,7 +32,7 @@ for i in 0 1 2 3; do
 	background "pbftd-$NAME-$i" ip netns exec "$NS$i" pbftd $where -c "$CONF" $PBFTD_OPTIONS \
 		-k "$KEYS/replica-$i.key" --db "$T/db$i" --journal "$T/journal$i" --journal-size 32M --genesis
 done
-wait_until daemon_logged 0 'cluster version is now 6' || bail "cluster version 6 does not begin"
+wait_until daemon_logged 0 'cluster version is now' || bail "the cluster does not begin"
 check "a role gets a share" submit_change allow heavy write '*' assign 101 heavy share heavy 1
 background heavy ip netns exec "${NS}c" pbft-bench -c "$CONF" --keys "$KEYS" --clients 101 --mvcc -w put \
 	--key-space 4 --value-size 12000 --depth 64 --seconds 3600 --timeout 3600

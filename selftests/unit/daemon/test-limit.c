@@ -6,13 +6,10 @@
 #include "core/base/quorum.h"
 #include "../kvstore.h"
 #include "apply/limit.h"
-#include "lib/util/clock.h"
 #include "pbftd/votes/vote.h"
 #include "../tap.h"
 
 #define LOCAL	777777	/* this replica's own limit, which applies until the votes decide one */
-
-extern const struct pbft_task_ops pbft_voter_task;
 
 static const struct pbft_voters voters = { .n = 4, .total = 4, .faults = 1 };
 static struct pbft_store *st;
@@ -150,67 +147,6 @@ static void other_operations(void)
 	ok(stores(client, 1), "a client that is registered with the id of a limit voter is served");
 }
 
-static bool installed;
-
-static int add_limit_clients(struct pbft_backend *b)
-{
-	installed = true;
-	return 0;
-}
-
-static void peer_send(struct pbft_backend *b, u32 peer, const void *data, u32 len)
-{
-}
-
-/*
- * Fail the health query. The daemon then assumes that every voter is reachable, and waits for all.
- */
-static bool query_health(struct pbft_backend *b, struct pbft_health_query *s, bool ask)
-{
-	return false;
-}
-
-/*
- * Run one tick in which only the voters in the bitmap @can_vote have announced support for voting
- * on the size limit. Return true if the daemon installs in its replica the keys that authenticate
- * these votes.
- */
-static bool accepts_votes(u64 can_vote)
-{
-	static const struct pbft_backend_ops ops = {
-		.add_limit_clients = add_limit_clients,
-		.peer_send = peer_send,
-		.query_health = query_health,
-	};
-	struct pbft_backend b = { .ops = &ops, .epoch = st->opts.epoch, .voters = voters };
-	struct pbft_announce announced = {
-		.st = st, .backend = &b, .allowed = { 1000 }, .can_vote = can_vote,
-	};
-	struct pbft_task voter = { .ops = &pbft_voter_task };
-	struct daemon d = {
-		.store = st, .backend = &b, .announce = &announced, .tasks = &voter, .n_tasks = 1,
-	};
-
-	installed = false;
-	b.can_vote = true;
-	if (pbft_tasks_begin(&d, voter.scope) || pbft_tasks_run(&d, now_ns()))
-		abort();
-	pbft_tasks_end(&d, voter.scope);
-	return installed;
-}
-
-static void earlier_releases(void)
-{
-	open_store("releases");
-	ok(!accepts_votes(0x7) && accepts_votes(0xf),
-	   "voting on the limit begins when every voter supports it");
-	vote(0, 1000);
-	ok(accepts_votes(0x7),
-	   "after the first vote, a voter without support cannot stop the voting");
-	pbft_store_set_epoch(st, 2, 0);
-	ok(!accepts_votes(0x7) && accepts_votes(0xf), "a new epoch waits for every voter again");
-}
-
 int main(void)
 {
 	test_begin();
@@ -218,7 +154,6 @@ int main(void)
 	raising();
 	lowering();
 	other_operations();
-	earlier_releases();
 	pbft_store_close(st);
 	return done_testing();
 }

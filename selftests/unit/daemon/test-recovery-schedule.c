@@ -41,7 +41,7 @@ static void test_arithmetic(void)
 
 static void at(u64 time)
 {
-	me->head.time = time;
+	me->apply->time = time;
 	if (pbft_recovery_clock(rec, now, 0))
 		bail("%s", me->err);
 }
@@ -61,7 +61,7 @@ static void test_schedule(void)
 	const u64 t = 4000000 * MS;
 
 	begin("the schedule");
-	me->head.time = t;
+	me->apply->time = t;
 	pbft_recovery_bind(rec, peers[0].x, &s);
 	rotations = 0;
 	at(t + 9999 * MS);

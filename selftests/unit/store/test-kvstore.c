@@ -15,6 +15,8 @@
 
 #include "../kvstore.h"
 #include "lib/ops/kv.h"
+#include "lib/ops/cluster_versions.h"
+#include "store/identity.h"
 #include "../tap.h"
 
 static struct pbft_store_results res;
@@ -399,7 +401,8 @@ static void test_refusals(void)
 	if (truncate(test_path("c/data.mdb"), 16384))
 		diag("not truncated");
 	refused("c", TEST_CLUSTER, 1, 2, true, "damaged", "a truncated database is refused");
-	patch_file(test_path("b/data.mdb"), "PBFTKVDB\1", "PBFTKVDB\77");
+	patch_file(test_path("b/data.mdb"),
+		   (char[]){ 'V', 'D', 'B', PBFT_FORMAT_OF(PBFT_CLUSTER_VERSION_MAX), 0 }, "VDB\77");
 	refused("b", TEST_CLUSTER, 1, 1, false, "format 63",
 		"a database of an unknown format is refused");
 }

@@ -25,7 +25,7 @@ for i in 0 1 2 3; do
 	pbftctl join "$(bundle $i)" --userspace --dir m$i >command.$i || bail "machine $i cannot join"
 	run $i --map-size 4M --status status.$i
 done
-within 120 has_version 6 || bail "the cluster does not reach version 6: $(cat out err)"
+within 120 has_version "$top_version" || bail "the cluster does not start: $(cat out err)"
 pbft-redis -c app/cluster.conf -k app/client.key -l ./socket 2>log.gateway &
 pids="$pids $!"
 logs gateway listening || bail "pbft-redis does not start: $(cat log.gateway)"

@@ -13,7 +13,7 @@ run()
 {
 	bin=$1 n=$2
 	shift 2
-	start "$n" --service mvcc --journal "j.$n" --journal-size 16M "$@"
+	start "$n" --service mvcc --journal "j.$n" --journal-size 32M "$@"
 	echo $pid >"pid.$n"
 	bin=$new
 }

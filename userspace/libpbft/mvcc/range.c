@@ -264,6 +264,7 @@ static void fetch_candidates(struct mvcc_call *c)
 static void narrow_candidates(struct mvcc_call *c, struct mvcc_pages *p)
 {
 	struct mvcc_arena *a = &c->candidates, kept = { .limit = a->limit };
+	const size_t portion = min_t(size_t, MVCC_PORTION, a->limit / 8);
 	struct pbft_mvcc_response *res = p->response;
 
 	if (a->total > p->kept + min_t(size_t, p->kept + MVCC_PIECE, (a->limit - p->kept) / 2)) {
@@ -272,7 +273,7 @@ static void narrow_candidates(struct mvcc_call *c, struct mvcc_pages *p)
 		*a = kept;
 		p->kept = a->total;
 	}
-	for (; p->comparable < res->n_kvs && c->fetch.bytes < MVCC_PORTION; p->comparable++)
+	for (; p->comparable < res->n_kvs && c->fetch.bytes <= portion; p->comparable++)
 		if (p->rq->sort == PBFT_MVCC_VALUE)
 			mvcc_fetch_add(&c->fetch, a, &res->kvs[p->comparable]);
 	if (a->total && !a->err && !p->next.data && !c->fetch.count) {
