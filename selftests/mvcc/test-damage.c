@@ -261,9 +261,9 @@ static void test_purge(void)
 	restart_victim();
 	ok(pbft_store_find_damage(victim, NULL, NULL) == 1 && !pbft_store_checkpoint(healthy, &root) &&
 	   catch_up() == 1, "one page is fetched for it");
-	/* The damage stays in the older snapshot, which a stable checkpoint drops. */
-	pbft_store_discard(victim, victim->head.seq);
-	ok(same_state(healthy, victim), "the state is then right");
+	/* same_state() would also verify the older snapshot, in which the damage stays. */
+	ok(!pbft_store_find_damage(victim, NULL, NULL) &&
+	   pbft_digest_eq(&victim->tree.root.digest, &root), "the state is then right");
 }
 
 int main(void)

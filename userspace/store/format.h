@@ -22,6 +22,8 @@ int pbft_store_has_version(struct pbft_store *st, u32 version);
 int pbft_store_enable_version(struct pbft_store *st, u32 version);
 /* Remove the version from the front of a state's service @name. Return it, or 0 if there is none. */
 u32 pbft_strip_version(MDB_val *name);
+/* Refuse, with -EMEDIUMTYPE, a fetched state that needs pbft-convert. */
+int pbft_store_refuse_old_peers(struct pbft_store *st);
 /* Durably keep releases that lack cluster version @version from opening the database. */
 int pbft_store_exclude_older(struct pbft_store *st, u32 version);
 /*
@@ -36,13 +38,12 @@ int pbft_format_set(struct pbft_store *st, u32 version);
 
 /*
  * lifecycle/too_old.c: these refuse what needs pbft-convert, with -EMEDIUMTYPE. The first returns 0
- * for a loaded state that this release can run. The others always refuse: the open database, one
- * whose conversion was interrupted, or the state that is being fetched.
+ * for a loaded state that this release can run. The others always refuse: the open database, or one
+ * whose conversion was interrupted.
  */
 int pbft_store_check_version(struct pbft_store *st);
 int pbft_store_too_old(struct pbft_store *st);
 int pbft_store_refuse_converting(struct pbft_store *st);
-int pbft_store_refuse_old_peers(struct pbft_store *st);
 /* Has an earlier release left an empty state, on which nothing is to be executed? */
 bool pbft_store_is_unused(struct pbft_store *st);
 

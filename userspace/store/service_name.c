@@ -131,6 +131,12 @@ int pbft_store_enable_version(struct pbft_store *st, u32 version)
 	return pbft_state_put(st, MARK, 0, PBFT_ST_OK, name, strlen(name));
 }
 
+int pbft_store_refuse_old_peers(struct pbft_store *st)
+{
+	return pbft_store_error(st, -EMEDIUMTYPE, "%s: the other replicas' checkpoint has a cluster version below %u, which this release needs; stop all replicas, and convert their files with pbft-convert. If the cluster has reached that version since, run pbftctl checkpoint on a voter, and start again",
+				st->opts.dir, PBFT_CLUSTER_VERSION_MIN);
+}
+
 int pbft_store_check_state(struct pbft_store *st)
 {
 	MDB_val name;

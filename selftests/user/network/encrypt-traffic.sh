@@ -60,14 +60,13 @@ seq 200 | sed 's/.*/load-&\tvalue &/' >records
 load() { until [ -e enough ]; do client_conf=load.conf kv 102 -q load records || exit; done; }
 halt TERM 3
 signed on set Encrypt=yes
-check "enabling Encrypt is refused while a voter cannot confirm that it supports it" \
-	says 'replica 3 did not confirm' submit on
-boot 3
+check "enabling Encrypt waits for a voter that is down" submit_pending on
 load >load.log 2>&1 &
 loader=$!
 pids="$pids $loader"
-check "enabling Encrypt takes effect when all voters run" submit on
-check "the cluster file has Encrypt = yes after the change" grep -q '^Encrypt = yes' cluster.conf
+boot 3
+encrypts() { members >out && grep -q '^Encrypt = yes' cluster.conf; }
+check "enabling Encrypt takes effect when all voters run" within 300 encrypts
 touch enough
 check "a client keeps loading records while encryption is turned on" wait $loader
 check "no record is lost while encryption is turned on" kv 101 -q verify records

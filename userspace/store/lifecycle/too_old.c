@@ -71,9 +71,3 @@ int pbft_store_refuse_converting(struct pbft_store *st)
 {
 	return pbft_store_refuse(st, -EMEDIUMTYPE, "the conversion of this database has not finished; run pbft-convert again, with the same arguments");
 }
-
-int pbft_store_refuse_old_peers(struct pbft_store *st)
-{
-	return pbft_store_error(st, -EMEDIUMTYPE, "%s: the other replicas' checkpoint has a cluster version below %u, which this release needs; stop all replicas, and convert their files with pbft-convert. If the cluster has reached that version since, run pbftctl checkpoint on a voter, and start again",
-				st->opts.dir, PBFT_CLUSTER_VERSION_MIN);
-}

@@ -151,7 +151,6 @@ static int add_endpoint(struct composer *w, const char *word)
 	return add_word(w, strchr(word, ':') ? word : endpoint);
 }
 
-/* @next is the word after @word, or NULL. */
 /* A change is ASCII, so write microseconds as "us". */
 static char *without_micro(char *word)
 {
@@ -162,6 +161,7 @@ static char *without_micro(char *word)
 	return word;
 }
 
+/* @next is the word after @word, or NULL. */
 static int add_setting(struct composer *w, const char *word, const char *next)
 {
 	char name[64];
