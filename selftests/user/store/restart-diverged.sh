@@ -9,8 +9,8 @@
 # 3, which has a real store, and it has no state that replica 3 could fetch for a repair.
 start_null()
 {
-	"$bin/pbftd" --userspace -c cluster.conf -k "keys/replica-$1.key" --self "$1" --genesis \
-		--service null >"log.$1" 2>&1 &
+	"$bin/pbftd" --userspace -c cluster.conf -k "keys/replica-$1.key" --self "$1" \
+		--journal "journal.$1" --service null >"log.$1" 2>&1 &
 	pids="$pids $!"
 }
 
@@ -19,13 +19,18 @@ has_begun() { grep -Eq '(begins|ready) at batch' log.3; }
 has_begun_or_ended() { has_begun || gone "$pid"; }
 
 new_cluster Window=16 CheckpointInterval=8 Heartbeat=200ms
+# A store executes its first batch only beside other stores.
+for n in 0 1 2 3; do start $n --journal journal.$n --journal-size 16M --genesis; done
+within 120 at_least 3 checkpoint 8 || bail "the cluster does not begin"
+stop_all
+next=$((($(field 3 checkpoint) / 8 + 2) * 8))
 # Start replica 2 last. Without it no checkpoint becomes stable, so replica 3 records its own digest
 # first.
 start_null 0
 start_null 1
-start_store --genesis
+start_store
 diverging=$pid
-within 120 at_least 3 checkpoint 8 || bail "replica 3 takes no checkpoint"
+within 120 at_least 3 checkpoint $next || bail "replica 3 takes no checkpoint"
 start_null 2
 within 120 grep -q 'state digest mismatch' log.3 || bail "replica 3 does not diverge"
 kill "$diverging"
