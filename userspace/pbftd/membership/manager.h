@@ -14,10 +14,6 @@
 
 /* The client through which this member submits its membership operations, one at a time. */
 struct pbft_member_client {
-	/*
-	 * Append the highest cluster version that we support to our READY operation, which reports
-	 * that we can run the next epoch. Set once the replicas have refused a READY without it.
-	 */
 	struct pbft_self_client client;
 	bool busy;
 	u8 type;			/* type of the operation in flight */

@@ -84,7 +84,6 @@ static int propose(struct pbft_proposal *p, u64 now)
 		return ret;
 	if (!c->ticker.sent_at)
 		p->task->due = min(p->task->due, c->ticker.due);
-	/* Releases without votes cannot run a service that has leases. */
 	return PBFT_VOTE_FREQUENT | (ret ? PBFT_VOTE_DUE : 0);
 }
 
