@@ -5,7 +5,21 @@
 #include <unistd.h>
 
 #include "format.h"
+#include "lib/journal/epoch.h"
 #include "output.h"
+
+static bool is_replicas_file(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+	struct stat sb;
+	u32 epoch;
+
+	/* Opening a pipe would wake its other writers. */
+	if (stat(path, &sb) || !(S_ISREG(sb.st_mode) || S_ISBLK(sb.st_mode)))
+		return false;
+	return !strcmp(slash ? slash + 1 : path, "data.mdb") ||
+	       !pbft_journal_file_epoch(path, &epoch, NULL, 0);
+}
 
 static int create(struct pbft_snap_output *out, const char *path, bool piped)
 {
@@ -27,6 +41,9 @@ int pbft_snap_output_open(struct pbft_snap_output *out, const char *path, char *
 	int rc;
 
 	*out = (struct pbft_snap_output){ .file.fd = -1 };
+	if (!piped && is_replicas_file(path))
+		return pbft_snap_fail(err, -EEXIST, "%s: the snapshot would replace a replica's database or journal: name another file",
+				      path);
 	rc = create(out, path, piped);
 	out->to = (struct pbft_snap_file){
 		.fd = out->file.fd, .name = piped ? "the standard output" : path,

@@ -59,6 +59,16 @@ usual 3
 check "a replica that has lost its database keeps the journal beside it" logs 3 ': [1-9][0-9]* records replayed'
 check "that replica votes" logs 3 ' ready at'
 ctl snapshot save ./db.0 saved >out || bail "there is no snapshot"
+end KILL 3
+for file in journal data.mdb; do
+	before=$(ls -i db.3/$file)
+	exits 1 'would replace' ctl snapshot save ./db.3 db.3/$file >out &&
+		[ "$(ls -i db.3/$file)" = "$before" ]
+	ok $? "a snapshot does not replace a replica's $file"
+done
+rm db.3/journal
+exits 0 'journal was not found' ctl snapshot save --json ./db.3 partial >out
+ok $? "a snapshot warns of a missing journal, also with --json"
 
 afresh
 new_cluster Window=288 CheckpointInterval=96

@@ -36,7 +36,7 @@ bool journal_is_ahead(struct database *db, u64 seq)
 	const int rc = find_journal(db, &db->journal) ?
 		       pbft_journal_last_requests(db->journal.s, &last) : -ENOENT;
 
-	if (rc && rc != -ENODATA && last <= seq && !wants_json)
+	if (rc && rc != -ENODATA && last <= seq)
 		report_error("warning: the replica's journal %s, so the snapshot ends at batch %llu; if it is elsewhere, \"" BY_HAND " %s JOURNAL\" saves its later writes too",
 			     rc == -ENOENT ? "was not found" : "cannot be read to its end",
 			     (unsigned long long)seq, db->dir);
