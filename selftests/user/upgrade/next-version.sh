@@ -13,7 +13,7 @@ run()
 {
 	bin=$1 n=$2
 	shift 2
-	start "$n" --service mvcc --journal "j.$n" --journal-size 32M "$@"
+	start "$n" --service mvcc --journal "j.$n" --journal-size 128M "$@"
 	echo $pid >"pid.$n"
 	bin=$new
 }
@@ -30,7 +30,7 @@ begin_old()
 {
 	stop_all
 	rm -rf db.? j.? keys status.?
-	new_cluster Window=256 CheckpointInterval=128 BatchBytes=4096 InlineMax=1024 Heartbeat=60s "$@"
+	new_cluster Window=128 CheckpointInterval=64 BatchBytes=4096 InlineMax=1024 Heartbeat=60s "$@"
 	for n in 0 1 2 3; do run "$old" $n --genesis; done
 	kv 100 put first 1 || bail "the previous release does not answer: $(tail -n 1 log.0)"
 }
@@ -42,7 +42,7 @@ loses_database()
 {
 	stop "$1" && rm -r "db.$1" && run "$new" "$1" &&
 		logs "$1" 'executes nothing until it has fetched a state' &&
-		within 120 at_least "$1" last_exec 128 && agrees
+		within 120 at_least "$1" last_exec 64 && agrees
 }
 
 begin_old
@@ -98,7 +98,7 @@ for n in 0 1 2 3; do
 	run "$new" $n --genesis
 done
 kv 100 put third 1 && logs 3 'executes nothing until it has fetched a state' &&
-	within 120 at_least 3 last_exec 128 && agrees
+	within 120 at_least 3 last_exec 64 && agrees
 ok $? "a replica whose peers the previous release has restored fetches their state"
 for n in 0 1 2; do check "they reach the next version: $n" logs $n "version is now $top_version"; done
 
