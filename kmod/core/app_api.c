@@ -28,9 +28,14 @@ static int check_bind(struct pbft_core *c, const struct pbft_log_head *head)
 
 int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 {
+	static const struct pbft_log_head beginning;
+	const bool no_state = pbft_is_no_state(head);
 	u64 committed = c->last_committed;
-	int err = check_bind(c, head);
+	int err;
 
+	if (no_state)
+		head = &beginning;
+	err = check_bind(c, head);
 	pbft_set_now(c, now);
 	if (err)
 		return err;
@@ -69,6 +74,12 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	 */
 	if (c->fetching && !c->repairing && head->seq >= c->fetch.seq)
 		c->fetching = false;
+	/* This transfer has no target yet: see fetch_newer(). */
+	if (no_state && !c->fetching) {
+		c->fetching = true;
+		memset(&c->fetch, 0, sizeof(c->fetch));
+		c->fetch_timeout = c->cfg.t_base;
+	}
 	pbft_trigger(c, PBFT_TRIGGER_APPLICATION);
 	pbft_finish_entry(c);
 	return 0;

@@ -443,7 +443,10 @@ enum pbft_nl_event {
 	PBFT_NL_EV_FORGOT,
 };
 
-/* A position in the log. @chain is the hash chain over batches 1..seq, and is all zero at seq 0. */
+/*
+ * A position in the log. @chain is the hash chain over batches 1..seq, and is all zero at seq 0.
+ * In BIND, seq 0 with chain[0] = 1 says that the application has no state, and must fetch one.
+ */
 struct pbft_nl_head {
 	__u64 seq;
 	__u64 time;		/* timestamp of batch @seq, in ns since 1970 */

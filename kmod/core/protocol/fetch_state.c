@@ -7,13 +7,13 @@
  * long, or if the target is a whole log window below our low water mark. The old state may no
  * longer exist, because peers drop snapshots one log window below their stable checkpoint, and may
  * also lose them. If the transfer takes too long but there is no newer checkpoint, as in an idle
- * cluster, ask the cluster to take a checkpoint.
+ * cluster, ask the cluster to take a checkpoint. A transfer that has no target yet takes any.
  */
 static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 {
 	bool late = !pbft_within(c, c->fetch_since, c->fetch_timeout);
 
-	if (!late && c->fetch.seq + c->cfg.l > c->h)
+	if (!late && c->fetch.seq && c->fetch.seq + c->cfg.l > c->h)
 		return;
 	if (best && best->seq > c->fetch.seq) {
 		pbft_set_fetch_target(c, best);

@@ -91,7 +91,7 @@ void pbft_request_state(struct pbft_core *c)
 {
 	struct pbft_out *out;
 
-	if (!c->bound || c->fetch_asked)
+	if (!c->bound || c->fetch_asked || !c->fetch.seq)
 		return;
 	c->fetch_asked = true;
 	c->fetch_since = c->now;

@@ -67,8 +67,8 @@ for file in journal data.mdb; do
 	ok $? "a snapshot does not replace a replica's $file"
 done
 rm db.3/journal
-exits 0 'journal was not found' ctl snapshot save --json ./db.3 partial >out
-ok $? "a snapshot warns of a missing journal, also with --json"
+exits 1 'was not found.*--last-checkpoint' ctl snapshot save ./db.3 partial && [ ! -e partial ]
+ok $? "a crashed replica is not saved without its journal"
 
 afresh
 new_cluster Window=288 CheckpointInterval=96

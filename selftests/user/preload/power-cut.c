@@ -50,16 +50,42 @@ static void change(void)
 	raise(SIGKILL);
 }
 
-#define CHANGE(type, function, parameters, ...) \
-	type function parameters { change(); return REAL(function)(__VA_ARGS__); }
+#define CHANGE(function, ...)	(change(), REAL(function)(__VA_ARGS__))
 
-CHANGE(ssize_t, write, (int fd, const void *data, size_t len), fd, data, len)
-CHANGE(ssize_t, writev, (int fd, const struct iovec *v, int count), fd, v, count)
-CHANGE(int, rename, (const char *from, const char *to), from, to)
-CHANGE(int, renameat, (int a, const char *from, int b, const char *to), a, from, b, to)
-CHANGE(int, unlink, (const char *path), path)
-CHANGE(int, mkdir, (const char *path, mode_t mode), path, mode)
-CHANGE(int, rmdir, (const char *path), path)
+ssize_t write(int fd, const void *data, size_t len)
+{
+	return CHANGE(write, fd, data, len);
+}
+
+ssize_t writev(int fd, const struct iovec *v, int count)
+{
+	return CHANGE(writev, fd, v, count);
+}
+
+int rename(const char *from, const char *to)
+{
+	return CHANGE(rename, from, to);
+}
+
+int renameat(int a, const char *from, int b, const char *to)
+{
+	return CHANGE(renameat, a, from, b, to);
+}
+
+int unlink(const char *path)
+{
+	return CHANGE(unlink, path);
+}
+
+int mkdir(const char *path, mode_t mode)
+{
+	return CHANGE(mkdir, path, mode);
+}
+
+int rmdir(const char *path)
+{
+	return CHANGE(rmdir, path);
+}
 
 static bool is_volatile(int fd)
 {

@@ -68,6 +68,11 @@ has_version $before && for n in 0 1 2 3; do switch "$new" $n; done && has_versio
 ok $? "a cluster is upgraded before its first checkpoint"
 check "its log is still not executed on an empty state" loses_database 2
 
+# The other two are no quorum, so their checkpoint does not become stable without the empty replica.
+begin_old
+has_version $before && stop 2 3 && rm -r db.3 && run "$new" 3 && kv 100 put second 1
+ok $? "an empty replica fetches a state that only two others have"
+
 # The databases have version 0, and only the journals have the write.
 begin_old
 has_version $before && caught_up

@@ -30,9 +30,10 @@ static const struct unit {
 /* A script may have computed a time without a unit, so that is rounded to nanoseconds. */
 static bool convert_time(u64 *ns, const char *text, u64 unit)
 {
+	long double bare;
 	char *end;
-	const long double bare = strtold(text, &end) * unit;
 
+	bare = strtold(text, &end) * unit;
 	if (end == text || *end)
 		return pbft_time_from_text(ns, text);
 	if (!(bare >= 0 && bare < 0x1p63))

@@ -78,7 +78,6 @@ struct pbft_app {
 	bool checkpoint_waits;	/* a checkpoint of the present state waits for the previous one */
 	struct list_head deferred;	/* calls that wait for the commit thread (call_queue.c) */
 	bool resumes;		/* the next call comes from @deferred, so it is not queued again */
-	u64 rebind_at;		/* see drop_for_repair() */
 	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce announce;
 	struct pbft_time_budget open_share;

@@ -48,6 +48,7 @@ static void decide(struct pbft_origin_check *c, const struct pbft_origin *ours)
 		pbft_log(LOG_NOTICE, "the log of %s has begun with an earlier release or a restore: this replica executes nothing until it has fetched a state",
 			 REPLICAS(c->fetchable));
 		c->st->awaits_repair = true;
+		c->backend->lost = true;	/* bind again, without a state */
 		c->decided = true;
 	} else if (pbft_is_quorum(v, pbft_all_voters(v) & ~c->other)) {
 		c->fail_at = 0;

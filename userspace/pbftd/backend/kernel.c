@@ -337,6 +337,10 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	b->caches = k->bound.cache && !b->link.no_cache;
 	b->takes_entries = b->caches && k->bound.entries;
 	b->hints = (struct pbft_cache_hints){ 0 };
+	if (rc == -EBADMSG && pbft_is_no_state(head)) {
+		snprintf(b->err, sizeof(b->err), "the replica must fetch its state, for which it needs the module of this release");
+		return rc;
+	}
 	return nl_failed(k, "cannot bind the daemon to the instance", rc);
 }
 

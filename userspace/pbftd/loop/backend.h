@@ -172,7 +172,6 @@ struct pbft_backend {
 	 */
 	bool takes_entries;
 	u64 proposed_time;	/* the timestamp of the batch that is being applied */
-	u32 module_lacks;	/* the first cluster version that an old module cannot follow; 0: none */
 	/*
 	 * Tells the kernel's read cache what to store and what to invalidate. Set this before
 	 * sending each result.

@@ -305,7 +305,6 @@ static bool has_empty_role(const struct pbft_rules *rules)
 
 struct pbft_daemon_extra pbft_self_check_extra(const struct pbft_self_check *c)
 {
-	const struct pbft_backend *b = c->manager->backend;
 	const struct pbft_cluster *file = c->manager->config.cluster;
 	u32 version = 0;
 
@@ -313,8 +312,7 @@ struct pbft_daemon_extra pbft_self_check_extra(const struct pbft_self_check *c)
 		pbft_store_enabled_version(c->store, NULL, &version);
 	return (struct pbft_daemon_extra){
 		.version = cpu_to_le32(version),
-		.version_max = cpu_to_le32(b && b->module_lacks ? b->module_lacks - 1 :
-								  PBFT_CLUSTER_VERSION_MAX),
+		.version_max = cpu_to_le32(PBFT_CLUSTER_VERSION_MAX),
 		.retain = cpu_to_le64(file ? file->retain : 0),
 		.retain_option = cpu_to_le64(c->o->retain_given ? c->o->retain ?: PBFT_RETAIN_FOREVER : 0),
 	};

@@ -53,10 +53,6 @@ static int propose(struct pbft_proposal *p, u64 now)
 	l->enabled = enabled;
 	if (enabled >= PBFT_CLUSTER_VERSION_MAX)
 		return 0;
-	if (b->module_lacks) {
-		log_waiting(p, BIT_ULL(b->self), "load the module of this release", now);
-		return 0;
-	}
 	p->value = PBFT_CLUSTER_VERSION_MAX;
 	for (u32 id = 0; id < b->voters.n; id++) {
 		lacking |= (u64)(p->announce->version[id] <= enabled) << id;

@@ -11,9 +11,29 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "store/offline.h"
 #include "store/store.h"
 
 #define REMEDY	"; move data.mdb away only if the cluster works without this replica, which then fetches the state"
+
+/* Read the record of the last run. It is all zero if there is none. */
+static int last_run(struct pbft_store *st, struct pbft_run_rec *run)
+{
+	MDB_val v;
+	const int err = pbft_store_begin(st) ?: pbft_store_get(st, st->txn, st->meta, "run", 3, &v);
+
+	memset(run, 0, sizeof(*run));
+	if (!err && v.mv_size == sizeof(*run))
+		memcpy(run, v.mv_data, sizeof(*run));
+	return err == -ENOENT ? 0 : err;
+}
+
+bool pbft_store_was_closed(struct pbft_store *st)
+{
+	struct pbft_run_rec run;
+
+	return !last_run(st, &run) && run.clean;
+}
 
 /*
  * Set *@crashed if the whole machine may have crashed during the last run. The database may then be
@@ -22,22 +42,15 @@
  */
 static int machine_crashed(struct pbft_store *st, bool *crashed)
 {
-	const struct pbft_run_rec *run;
+	struct pbft_run_rec run;
+	const int err = last_run(st, &run);
 	char now[40];
-	MDB_val v;
-	int err = pbft_store_begin(st);
 
-	if (!err)
-		err = pbft_store_get(st, st->txn, st->meta, "run", 3, &v);
-	*crashed = true;
-	if (!err && v.mv_size == sizeof(*run)) {
-		run = v.mv_data;
-		pbft_boot_id(now);
-		*crashed = !run->clean && run->sync != PBFT_SYNC_ALWAYS &&
-			   (!now[0] || memcmp(now, run->boot_id, sizeof(now)));
-	}
+	pbft_boot_id(now);
+	*crashed = !run.clean && run.sync != PBFT_SYNC_ALWAYS &&
+		   (!now[0] || memcmp(now, run.boot_id, sizeof(now)));
 	pbft_store_abort(st);
-	return err == -ENOENT ? 0 : err;
+	return err;
 }
 
 static int open_and_verify(const struct pbft_store_opts *opts, char *err, size_t errlen)

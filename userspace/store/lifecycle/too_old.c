@@ -14,6 +14,8 @@ int pbft_store_too_old(struct pbft_store *st)
 	const struct pbft_store_opts *o = &st->opts;
 	char service[PBFT_SERVICE_NAME_MAX + 1], stored[PATH_MAX];
 	const char *quote = o->advice.command ? "'" : "";
+	/* Only a daemon that starts its replica knows the journal. */
+	const bool rescue = o->advice.cluster_file && access(o->advice.journal ?: "", F_OK);
 	u32 version;
 	const int err = pbft_store_enabled_version(st, NULL, &version) ?:
 			pbft_store_stored_name(st, service);
@@ -22,12 +24,15 @@ int pbft_store_too_old(struct pbft_store *st)
 		return err;
 	/* The converter needs the cluster file of the latest epoch. */
 	snprintf(stored, sizeof(stored), "%s/" PBFT_MEMBERS_DIR "/cluster.conf", o->dir);
-	return pbft_store_error(st, -EMEDIUMTYPE, "the database has cluster version %s%u, and this release needs %u; stop all replicas, and convert the files of a quorum of them: pbft-convert -c %s --service %s%s%s %s%s %s [DB JOURNAL]...",
+	return pbft_store_error(st, -EMEDIUMTYPE, "the database has cluster version %s%u, and this release needs %u. If the other replicas have that version, move data.mdb away. Otherwise stop all, and %s: pbft-convert -c %s --service %s%s%s %s%s%s %s [DB JOURNAL]...",
 				version ? "" : "0 to ", version ?: PBFT_SINCE_SUMMED,
 				PBFT_CLUSTER_VERSION_MIN,
+				rescue ? "as there is no journal, save the data for a new cluster" :
+					 "convert the files of a quorum",
 				access(stored, F_OK) ? o->advice.cluster_file ?: "FILE" : stored,
 				quote, o->advice.command ?: service, quote, o->advice.options ?: "",
-				o->dir, o->advice.journal ?: "JOURNAL");
+				rescue ? "--rescue SNAPSHOT " : "", o->dir,
+				rescue ? "-" : o->advice.journal ?: "JOURNAL");
 }
 
 /*

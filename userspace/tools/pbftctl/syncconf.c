@@ -96,6 +96,14 @@ static void to_addresses(const struct command *cmd, struct pbft_cluster *c,
 	}
 }
 
+static bool daemon_setting_differs(const struct pbft_cluster *a, const struct pbft_cluster *b)
+{
+	for_each_setting(k)
+		if (!k->attr && !(k->flags & PBFT_SF_ADMIN) && pbft_setting_changes(k, a, b))
+			return true;
+	return false;
+}
+
 static int sync_to(const struct command *cmd, const char *name, struct pbft_cluster *c,
 		   bool dry_run, bool keep_listen)
 {
@@ -125,8 +133,13 @@ static int sync_to(const struct command *cmd, const char *name, struct pbft_clus
 	} else if (pbft_cluster_check_key_leak(&in->cluster, c, in->st.self, err, sizeof(err))) {
 		rc = failed(cmd, "%s: %s", name, err);
 	} else if (diff(&in->cluster, c)) {
-		/* The module checks whether a change is allowed, but a dry run sends it nothing. */
-		if (dry_run && in->st.state != PBFT_STATE_DOWN &&
+		/*
+		 * Normally the module checks whether the change is allowed. We must check it
+		 * ourselves in a dry run, which sends the module nothing. We must also do so if
+		 * a setting changes that the module does not know.
+		 */
+		if ((dry_run || daemon_setting_differs(&in->cluster, c)) &&
+		    in->st.state != PBFT_STATE_DOWN &&
 		    pbft_cluster_check_reload(&in->cluster, c, in->st.self, err, sizeof(err)))
 			rc = failed(cmd, "%s: %s", name, err);
 		else if (!dry_run && pbft_nl_set(nl, name, &setup))

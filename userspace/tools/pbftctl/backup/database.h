@@ -39,8 +39,8 @@ int lacks_members(struct database *db, bool *lacks);
 
 /* ---- stopped.c ------------------------------------------------------------------------- */
 
-/* Does the replica's journal have requests after batch @seq? This warns if that is not known. */
-bool journal_is_ahead(struct database *db, u64 seq);
+/* Does the journal have requests that @st lacks? Fail if a crash has left that unknown. */
+int read_journal(struct database *db, struct pbft_store *st, bool *ahead);
 /* Save the replica with that journal. The caller closes @r, which must be all zero. */
 int rescue_replica(struct database *db, struct pbft_snap_output *out, struct pbft_replay *r,
 		   struct pbft_rescue *rescue);

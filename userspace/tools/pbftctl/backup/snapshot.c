@@ -176,7 +176,7 @@ static int save(struct database *db, struct pbft_snap_output *out, bool last, u6
 {
 	const struct pbft_snapshot *confirmed = NULL;
 	struct pbft_store *st;
-	bool running, early;
+	bool running, early, ahead = false;
 	int rc;
 
 	progress_begin("waiting for a checkpoint");
@@ -194,9 +194,10 @@ static int save(struct database *db, struct pbft_snap_output *out, bool last, u6
 			     open_database(db, last, &st);
 	if (rc)
 		return rc;
-	if (!running && !last && journal_is_ahead(db, st->head.seq)) {
+	rc = running || last ? 0 : read_journal(db, st, &ahead);
+	if (rc || ahead) {
 		pbft_store_close(st);
-		return save_with_journal(db, out);
+		return rc ?: save_with_journal(db, out);
 	}
 	if (early)
 		print_warning("the cluster's membership is not in the replicated state yet, so the snapshot does not list its clients");

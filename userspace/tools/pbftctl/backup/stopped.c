@@ -30,17 +30,17 @@ static const char *find_cluster_file(const struct database *db, struct pbft_path
 	return access(path->s, F_OK) ? pbft_find_cluster(NULL, "", err, sizeof(err)) : path->s;
 }
 
-bool journal_is_ahead(struct database *db, u64 seq)
+int read_journal(struct database *db, struct pbft_store *st, bool *ahead)
 {
 	u64 last = 0;
 	const int rc = find_journal(db, &db->journal) ?
 		       pbft_journal_last_requests(db->journal.s, &last) : -ENOENT;
 
-	if (rc && rc != -ENODATA && last <= seq)
-		report_error("warning: the replica's journal %s, so the snapshot ends at batch %llu; if it is elsewhere, \"" BY_HAND " %s JOURNAL\" saves its later writes too",
-			     rc == -ENOENT ? "was not found" : "cannot be read to its end",
-			     (unsigned long long)seq, db->dir);
-	return last > seq;
+	*ahead = last > st->head.seq;
+	if (!rc || rc == -ENODATA || *ahead || pbft_store_was_closed(st))
+		return 0;
+	return failed(db->cmd, "the replica has crashed, so its last writes are only in its journal, which %s; give its path to \"" BY_HAND " %s JOURNAL\", or save without those writes by --last-checkpoint",
+		      rc == -ENOENT ? "was not found" : "cannot be read to its end", db->dir);
 }
 
 int rescue_replica(struct database *db, struct pbft_snap_output *out, struct pbft_replay *r,
