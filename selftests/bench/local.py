@@ -116,8 +116,8 @@ class Replicas(Servers):
         self.ports = free_ports(n, socket.SOCK_DGRAM)
         chosen = {**FILE_DEFAULTS, **dict(setting.split("=", 1) for setting in settings)}
         run([BUILD / "bin/pbftctl", "genconf", "--clients", "100-355", "--keys", self.dir,
-             "-o", self.conf, *(f"--set={key}={value}" for key, value in chosen.items()), "--replica",
-             ",".join(f"{i}={host}:{port}" for i, port in enumerate(self.ports))])
+             "-o", self.conf, *(f"--set={key}={value}" for key, value in chosen.items()),
+             "--replica", ",".join(f"{i}={host}:{port}" for i, port in enumerate(self.ports))])
 
     def add_admin(self) -> None:
         """Give the cluster an administrator, before start()."""

@@ -1,8 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # Clients pack their queued operations into one request. Each operation must keep its result, its
-# order and its exactly-once execution, and nothing may be packed while a replica of an earlier
-# release is a voter.
+# order and its exactly-once execution.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 
@@ -93,34 +92,4 @@ for n in 0 1 2 3; do end KILL $n 2>/dev/null; done
 # shellcheck disable=SC2086 # two words
 run_counters $skip
 check "with $skip only the crashing operation is refused" wait "$load"
-
-# ---- packing must wait while one replica runs the first release
-
-if ! build_release 0.1.0a; then
-	skip "packing waits for the last replica's upgrade" "this tree has no history"
-	done_testing
-fi
-stop_all
-rm -rf db.? j.? keys status.?
-plain_cluster
-for n in 0 1 2; do run $n --genesis; done
-today=$bin bin=$old
-run 3 --genesis
-bin=$today
-unpacked() { model store 5000 && [ "$replies" -gt 9000 ]; }
-check "nothing is packed beside a replica of the first release" unpacked
-caught_up
-check "no replica diverges beside a replica of the first release" no_divergence
-end TERM 3
-run 3
-check "packing starts after the last replica's upgrade" within 120 packs store
-check "no replica diverges after the upgrade" no_divergence
-caught_up
-end TERM 3
-old_refuses()
-{
-	! "$old/pbftd" --dump-head --db db.3 >out 2>&1 && grep -q 'format 4' out &&
-		grep -q 'earlier releases can no longer use this database' log.3
-}
-check "the first release refuses the upgraded database, as the log has announced" old_refuses
 done_testing

@@ -14,7 +14,7 @@ start_null()
 	pids="$pids $!"
 }
 
-start_store() { start 3 --journal journal.3 --journal-size 16M "$@"; }
+start_store() { start 3 --journal journal.3 --journal-size 16M; }
 has_begun() { grep -Eq '(begins|ready) at batch' log.3; }
 has_begun_or_ended() { has_begun || gone "$pid"; }
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # Daemons of this tree beside those of the previous release. The next cluster version needs all
 # voters, and no replica executes a log by other rules than those with which it has begun.
-# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+# shellcheck source=selftests/user/lib.sh disable=SC2015,SC2317 # bail ends; functions are called by name
 . "${0%/*}/../lib.sh"
 
 build_release previous pbftctl || skip_all "this tree has no history"
@@ -77,7 +77,7 @@ ok $? "an empty replica fetches a state that only two others have"
 begin_old
 has_version $before && caught_up
 for n in 0 1 2 3; do kill -9 "$(cat pid.$n)" && within 120 gone "$(cat pid.$n)"; done
-sums >sums
+sums >before
 check "after a crash before the first checkpoint, the daemon asks for a conversion" \
 	exits 3 'quorum.*: pbft-convert -c cluster.conf --service mvcc db.0 j.0 \[DB JOURNAL\]\.\.\.$' \
 	"$new/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db db.0 --journal j.0 \
@@ -87,7 +87,7 @@ for tool in "pbftd --dump-head --service mvcc --db" "pbftd --dump-records --serv
 	# shellcheck disable=SC2086 # several words
 	check "so does $tool" exits 1 'cluster version 0 to 2.*pbft-convert' "$new"/$tool ./db.0
 done
-check_is "no file has changed" "$(sums)" "$(cat sums)"
+check_is "no file has changed" "$(sums)" "$(cat before)"
 
 # A restore of this release gives another state than one of the previous release.
 for n in 0 1 2 3; do run "$old" $n; done
@@ -128,7 +128,7 @@ within 120 has_version $before && ctl invite "$(machine 4)" && joins 4 && logs 4
 	bail "the previous release gets no standby: $(cat err)"
 stop 4 && run_with "$new" 4
 check "so can a standby, whose state is empty" logs 4 'stands by'
-for n in 0 1 2 3; do stop $n && run_with "$new" $n && votes $n; done
+for n in 0 1 2 3; do stop $n && run_with "$new" "$n" && votes "$n"; done
 check "its cluster reaches the next version" within 120 has_version "$top_version"
 agree replace 3 4
 check "and it becomes a voter" votes 4

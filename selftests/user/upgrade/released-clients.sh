@@ -11,6 +11,7 @@ long=long/$(printf %0600d 0)
 awk 'BEGIN { for (i = 10000; i < 13000; i++) printf "key-%d\t%0100d\n", i, i }' >records
 head -c 200000 /dev/urandom >large
 
+# shellcheck disable=SC2030 # only for this function
 # works DIRECTORY: use its programs for lists, long keys, large values, leases, watches and changes
 works()
 (
@@ -35,6 +36,7 @@ upgrade()
 }
 
 build_release previous pbftctl pbft-kv || skip_all "this tree has no history"
+# shellcheck disable=SC2031
 PATH=$old:$PATH
 join_all
 PATH=$bin:$PATH
