@@ -12,6 +12,13 @@
 
 static u8 bytes[PBFT_MVCC_VALUE_MAX];
 
+/* pbft-convert replays logs of this version, in which large deletions make others wait. */
+static void open_version_3(void)
+{
+	direct_open(1ull << 32);
+	pbft_store_enable_version(direct.st, 3);
+}
+
 /* Put @count keys of @len bytes, which begin with @letter and a number. */
 static void fill(char letter, u32 count, u32 len, s64 lease)
 {
@@ -145,7 +152,7 @@ static void large_ranges(void)
 	s64 before;
 	u64 reads;
 
-	direct_open(1ull << 32);
+	open_version_3();
 	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
 	for (char letter = 'a'; letter <= 'c'; letter++)
 		fill(letter, MANY, 7, 0);
@@ -251,7 +258,7 @@ static void large_leases(void)
 	struct direct_watch w;
 	s64 before;
 
-	direct_open(1ull << 32);
+	open_version_3();
 	direct.ticking = false;
 	for (s64 id = 1; id <= 3; id++) {
 		CALL(PBFT_MVCC_GRANT, .lease = id, .ttl = 2);
@@ -445,8 +452,7 @@ static void long_lease(void)
 
 static void switch_while_counting(void)
 {
-	direct_open(1ull << 32);
-	pbft_store_enable_version(direct.st, 3);
+	open_version_3();
 	direct.ticking = false;
 	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
 	fill('a', MANY, 7, 7);

@@ -8,7 +8,7 @@
 	{ .what = _what, .cmd = PBFT_CMD_##_cmd, .err = _err, .text = _text, \
 	  .edits = { __VA_ARGS__ } }
 
-static const struct pbft_nl_head head, lived = { .seq = 7 }, odd = { .chain = { 1 } };
+static const struct pbft_nl_head head, lived = { .seq = 7 }, odd = { .chain = { 2 } };
 static const u8 digest[PBFT_DIGEST_LEN], data[100], bad_status[4] = { 9 };
 static const u8 huge_result[4 + PBFT_OP_MAX + 1];
 
