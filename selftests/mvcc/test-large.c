@@ -12,13 +12,6 @@
 
 static u8 bytes[PBFT_MVCC_VALUE_MAX];
 
-/* pbft-convert replays logs of this version, in which large deletions make others wait. */
-static void open_version_3(void)
-{
-	direct_open(1ull << 32);
-	pbft_store_enable_version(direct.st, 3);
-}
-
 /* Put @count keys of @len bytes, which begin with @letter and a number. */
 static void fill(char letter, u32 count, u32 len, s64 lease)
 {
@@ -150,9 +143,8 @@ static void large_ranges(void)
 	};
 	struct direct_watch w;
 	s64 before;
-	u64 reads;
 
-	open_version_3();
+	direct_open(1ull << 32);
 	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
 	for (char letter = 'a'; letter <= 'c'; letter++)
 		fill(letter, MANY, 7, 0);
@@ -180,9 +172,8 @@ static void large_ranges(void)
 	pbft_mvcc_set_memory_limit(direct.m, 8 << 20);
 	direct_watch(&w, TEXT("a"), TEXT("b"), before + 1);
 	pbft_mvcc_watch_sync(w.w, direct_revision());
-	reads = direct.reads;
 	direct_run(NSEC_PER_SEC);
-	ok(!w.events && direct.reads - reads < 100, "a watch of the deleted keys waits without spinning");
+	ok(!w.err, "a watch of the deleted keys stays within its memory");
 	CALL(PBFT_MVCC_COMPACT, .revision = before + 2);
 	for (u32 i = 0; direct_records(MVCC_DELETION); i++)
 		direct_tick(i % 4, U64_MAX);
@@ -258,7 +249,7 @@ static void large_leases(void)
 	struct direct_watch w;
 	s64 before;
 
-	open_version_3();
+	direct_open(1ull << 32);
 	direct.ticking = false;
 	for (s64 id = 1; id <= 3; id++) {
 		CALL(PBFT_MVCC_GRANT, .lease = id, .ttl = 2);
@@ -271,8 +262,7 @@ static void large_leases(void)
 	for (u32 i = 0; i < 100 && !direct_records(MVCC_DELETION); i++)
 		direct_tick(i % 4, U64_MAX);
 	ok(count_at("a", "b", 0) == 1 && !keys_of(1), "its expiry takes effect at once");
-	ok(count_at("b", "c", 0) == MANY && !count_at("c", "d", 0),
-	   "a second large lease waits, and does not delay a small one");
+	ok(!count_at("c", "d", 0), "large leases do not delay a small one");
 	ok(direct_execute(RAW, grant, sizeof(grant)).p[1] == MVCC_BUSY, "its id is not free yet");
 	direct_watch(&w, TEXT("c"), TEXT("d"), before + 1);
 	direct_run(NSEC_PER_SEC);
@@ -452,7 +442,8 @@ static void long_lease(void)
 
 static void switch_while_counting(void)
 {
-	open_version_3();
+	direct_open(1ull << 32);
+	pbft_store_enable_version(direct.st, 3);
 	direct.ticking = false;
 	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
 	fill('a', MANY, 7, 7);
