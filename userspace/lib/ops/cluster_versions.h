@@ -36,6 +36,10 @@ enum {
 	PBFT_SINCE_SWEEPS = 6,		/* redis removes all dead data, and answers INFO */
 
 	PBFT_SINCE_TIME_GRAMMAR = 7,	/* the step "set" takes every form of a time */
+	PBFT_SINCE_EXACT_REDIS = 7,	/* redis counts writes, and flushes at once */
+	PBFT_SINCE_GRANTED_RIGHTS = 7,	/* where roles are in use, a new client needs an assignment */
+	PBFT_SINCE_KEPT_HISTORY = 7,	/* a full store keeps the history that Retain promises */
+	PBFT_SINCE_RESULT_AGE = 7,	/* a stored result is dropped after a while */
 };
 
 /* The highest version that this release knows. The tests read it from this line. */
