@@ -56,7 +56,7 @@ def etcd3gw_keys() -> None:
     equal(client.get("/j/b"), [])
     with client.lock("j", ttl=600) as lock:
         assert lock.is_acquired() and not client.lock("j").acquire()
-    equal((len(client.members()), client.status()["version"][:4]), (1, "3.5."))
+    equal((len(client.members()), client.status()["version"][:4]), (1, "3.6."))
 
 
 def watches() -> None:

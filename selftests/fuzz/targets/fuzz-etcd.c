@@ -239,7 +239,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	fuzz_check(!socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), "no socket");
 	n_answers = data[1];
 	gateway_init(&g);
-	conn_add(&g, fds[0], &(struct peer){ "the fuzzer", true }, false);
+	conn_add(&g, fds[0], &(struct peer){ .name = "the fuzzer", .local = true }, false);
 	encode(&b, data, size);
 	/* The input arrives in four parts, and requests may be outstanding at the end. */
 	for (size_t i = 0; i < 4 + data[0] / 64u; i++) {

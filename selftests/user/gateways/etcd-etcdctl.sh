@@ -82,8 +82,8 @@ check "a watch from a compacted revision is refused" \
 	fails_with 'required revision has been compacted' ctl watch a1 --rev 2
 ctl member list | grep -q "started, pbft-etcd-101, , http://$endpoint"
 ok $? "member list shows the gateway"
-ctl endpoint status | grep -q ', 3\.5\.[0-9]*, .*, true, '
-ok $? "endpoint status reports version 3.5 and a leader"
+ctl endpoint status | grep -q ', 3\.6\.[0-9]*, .*, true, '
+ok $? "endpoint status reports version 3.6 and a leader"
 check "an unsupported call fails with Unimplemented" \
 	fails_with 'Unimplemented.*UserList' ctl user list
 kill "$gateway"

@@ -11,6 +11,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "admission.h"
 #include "lib/cli/values.h"
 #include "listen.h"
 #include "peer.h"
@@ -90,6 +91,19 @@ static int bind_to(const union address *a, socklen_t len, char *err, size_t errl
 	return -1;
 }
 
+/* The umask would shut out the users whom the operator has named. Admission stops all others. */
+static int bind_to_path(const union address *a, char *err, size_t errlen)
+{
+	const mode_t mask = umask(0111);
+	int fd;
+
+	if (!allowed_users.count && !allowed_groups.count)
+		umask(mask);
+	fd = bind_to(a, sizeof(a->un), err, errlen, a->un.sun_path);
+	umask(mask);
+	return fd;
+}
+
 int listen_on(const char *where, u16 default_port, const char *remote_refusal, char *err,
 	      size_t errlen)
 {
@@ -114,7 +128,7 @@ int listen_on(const char *where, u16 default_port, const char *remote_refusal, c
 	strcpy(a.un.sun_path, where);
 	if (is_stale_socket(&a, len))
 		unlink(where);
-	return bind_to(&a, len, err, errlen, where);
+	return bind_to_path(&a, err, errlen);
 }
 
 void listen_end(const char *where)

@@ -31,7 +31,7 @@ int peer_accept(int listener, struct peer *peer)
 	const int fd = accept4(listener, (struct sockaddr *)&address, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
 	char host[48], port[8];
 
-	*peer = (struct peer){ "a local client", address.ss_family == AF_UNIX };
+	*peer = (struct peer){ .name = "a local client", .local = address.ss_family == AF_UNIX };
 	if (fd < 0 && errno != EAGAIN && errno != ECONNABORTED)
 		peer_log(&(struct peer){ .name = "a client" }, "cannot accept the connection: %s",
 			 strerror(errno));

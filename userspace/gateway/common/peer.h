@@ -11,6 +11,7 @@
 struct peer {
 	char name[64];
 	bool local;		/* it has connected to a Unix socket */
+	u32 user;		/* see admission_grants() */
 };
 
 /* Return a new non-blocking connection, or -1 if there is none. */

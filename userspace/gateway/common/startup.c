@@ -63,6 +63,7 @@ void runtime_init(struct runtime *rt, const struct program *p, int argc, char **
 	pbft_output_begin();
 	rt->signals = open_signals();
 	read_options(&cl, argc, argv, 0);
+	admission_check_names();
 	sprintf(rt->default_listen, "127.0.0.1:%u", p->default_port);
 	if (!rt->where.count)
 		rt->where.v[rt->where.count++] = rt->default_listen;

@@ -7,6 +7,7 @@
 #include <pbft/client.h>
 #include <sys/epoll.h>
 
+#include "admission.h"
 #include "lib/cli/cli.h"
 #include "lib/cli/connect.h"
 
@@ -30,6 +31,9 @@ enum exit_code {
 
 /* The options that all gateways share, for the end of a help text and of a table. */
 #define COMMON_USAGE \
+"      --allow-user USER, --allow-group GROUP\n" \
+"                       serve this local user or group without TLS, besides root and\n" \
+"                       the gateway's own user; may be repeated\n" \
 LOGIN_HELP \
 "      --saved-cluster FILE\n" \
 "                       store new epochs in FILE instead of the cluster file, and\n" \
@@ -44,6 +48,8 @@ LOGIN_HELP \
 	LOGIN_OPTIONS(&(rt)->login), \
 	{ "listen", 'l', .values = &(rt)->where, .claims = 5 }, \
 	{ "listen-metrics", .value = &(rt)->metrics }, \
+	{ "allow-user", .values = &allowed_users }, \
+	{ "allow-group", .values = &allowed_groups }, \
 	{ "saved-cluster", .value = &(rt)->login.saved_cluster }, \
 	{ "timeout", 't', .number = &(rt)->timeout, .range = SECONDS(1, TIME_LIMIT) }, \
 	{ "json", .flag = &wants_json }

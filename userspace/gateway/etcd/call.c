@@ -165,6 +165,8 @@ void call_header(struct call *call, const char *name, const char *value, size_t 
 
 void call_begin(struct call *call)
 {
+	char why[REFUSAL_SIZE];
+
 	call->conn->has_called = true;
 	call->method = method_find(call);
 	schedule_expiry(call);
@@ -190,6 +192,9 @@ void call_begin(struct call *call)
 		call->http_status = call->grpc ? 200 : 405;
 	} else if (call_is_health_check(call)) {
 		return;
+	} else if (!conn_is_authorized(call->conn)) {
+		call_refuse(call, GRPC_PERMISSION_DENIED, "%s",
+			    admission_refusal(why, &call->conn->peer));
 	} else if (call->conn->g->outage.revoked) {
 		call_fail(call, -EKEYREVOKED);
 	} else if (call->needs_leader && call->conn->g->outage.no_quorum) {

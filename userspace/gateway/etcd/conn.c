@@ -44,7 +44,11 @@ void conn_add(struct gateway *g, int fd, const struct peer *peer, bool probe)
 	list_add_tail(&c->node, &g->conns);
 	g->n_conns++;
 	g->n_probes += probe;
-	if (g->tls && !probe && !peer->local && !tls_accept(c))
+	if (probe)
+		return;
+	if (!g->tls || peer->local)
+		c->trusted_user = admission_grants(fd, &c->peer);
+	else if (!tls_accept(c))
 		conn_drop(c);
 }
 

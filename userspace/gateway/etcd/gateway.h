@@ -13,6 +13,7 @@
 #include <linux/list.h>
 #include <openssl/types.h>
 
+#include "gateway/common/admission.h"
 #include "gateway/common/metrics.h"
 #include "gateway/common/outage.h"
 #include "gateway/common/peer.h"
@@ -35,8 +36,10 @@
 #define STREAM_UNREAD_MAX	MIB
 #define BUFFERED_MAX		(512 * MIB)	/* max. bytes that all connections may buffer */
 
-/* The API is that of etcd 3.5. Programs demand ever later patch releases, so ours is above all. */
-#define ETCD_VERSION		"3.5.99"
+/* The API is that of etcd 3.6. Programs demand ever later patch releases, so ours is above all. */
+#define ETCD_RELEASE		"3.6"
+#define ETCD_VERSION		ETCD_RELEASE ".99"
+#define ETCD_CLUSTER_VERSION	ETCD_RELEASE ".0"
 
 enum grpc_code {
 	GRPC_OK = 0,
@@ -175,6 +178,7 @@ struct conn {
 	int fd;				/* -1: closed; the struct is freed with its last call */
 	struct peer peer;
 	bool probe;			/* from --listen-metrics, so it gets only the pages */
+	bool trusted_user;		/* its user needs no certificate (admission.h) */
 	SSL *ssl;
 	const struct protocol *protocol;	/* NULL until the first bytes have arrived */
 	void *session;			/* private state of @protocol */
@@ -248,6 +252,12 @@ struct call {
 };
 
 /* ---- conn.c, limits.c, tls.c ----------------------------------------------------- */
+
+/* A connection with TLS carries no call before its client has shown a certificate. */
+static inline bool conn_is_authorized(const struct conn *c)
+{
+	return c->ssl || c->trusted_user;
+}
 
 /* Serve the connected, non-blocking socket @fd. */
 void conn_add(struct gateway *g, int fd, const struct peer *peer, bool probe);

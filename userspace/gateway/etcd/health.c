@@ -5,7 +5,7 @@
 void health_version(struct call *call, const void *request)
 {
 	buf_printf(&call->out.next,
-		   "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"3.5.0\"}");
+		   "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION "\"}");
 	call_send_page(call, 200, "application/json");
 }
 

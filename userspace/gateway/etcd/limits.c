@@ -26,11 +26,12 @@ static bool make_room(struct gateway *g, bool probe)
 	struct conn *c;
 
 	list_for_each_entry(c, &g->conns, node) {
-		if (c->fd < 0 || c->probe != probe || (!probe && c->has_called && !c->close_at))
+		if (c->fd < 0 || c->probe != probe ||
+		    (c->has_called && conn_is_authorized(c) && !c->close_at))
 			continue;
 		if (!c->close_at)
 			peer_log(&c->peer, "the connection is closed to make room for another: it %s",
-				 c->probe ? "is that of a probe" : "has sent no request");
+				 c->has_called || probe ? "is that of a probe" : "has sent no request");
 		conn_drop(c);
 		return true;
 	}

@@ -24,6 +24,7 @@ static void reply_status(struct call *call, const struct pbft_mvcc_response *res
 	m.errors = &errors;
 	m.n_errors = store_is_full(call->conn->g);
 	m.version = ETCD_VERSION;
+	m.storageversion = ETCD_CLUSTER_VERSION;
 	/* etcd's database is never empty, and etcdctl divides by its size. */
 	m.dbsize = res->bytes ?: 1;
 	m.dbsizeinuse = m.dbsize;

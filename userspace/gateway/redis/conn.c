@@ -95,24 +95,31 @@ static void add_conn(struct gateway *f, int fd, const struct peer *peer)
 	f->conns++;
 }
 
+/* Ignore a failure to send, because we close the connection anyway. */
+static void refuse_conn(int fd, const char *code, const char *text)
+{
+	dprintf(fd, "-%s %s\r\n", code, text);
+	close(fd);
+}
+
 void conn_accept(struct gateway *f, int listener)
 {
-	static const char full[] = "-ERR max number of clients reached\r\n";
+	char why[REFUSAL_SIZE];
 	struct peer peer;
 	int fd;
 
 	for (int i = 0; i < 64 && (fd = peer_accept(listener, &peer)) >= 0; i++) {
-		if (f->conns < f->conns_max) {
+		if (!admission_grants(fd, &peer)) {
+			peer_log(&peer, "the connection is refused: %s", admission_refusal(why, &peer));
+			refuse_conn(fd, "DENIED", why);
+		} else if (f->conns < f->conns_max) {
 			add_conn(f, fd, &peer);
-			continue;
+		} else {
+			f->refused++;
+			peer_log(&peer, "the connection is refused: the limit of %u connections is reached",
+				 f->conns_max);
+			refuse_conn(fd, "ERR", "max number of clients reached");
 		}
-		f->refused++;
-		peer_log(&peer, "the connection is refused: the limit of %u connections is reached",
-			 f->conns_max);
-		/* Ignore a failure to send, because we close the connection anyway. */
-		if (send(fd, full, sizeof(full) - 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
-			errno = 0;
-		close(fd);
 	}
 }
 
