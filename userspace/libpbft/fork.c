@@ -6,30 +6,21 @@
  * nothing. When the child first uses the copy, it gets its own socket and its own client ids
  * (subclient.c), and the operations from before fork() fail there with -ESTALE.
  *
- * The exception is a program that opens a client and then daemonizes. A child succeeds its parent,
- * with the sessions and all that is outstanding, if two conditions hold:
+ * Nothing that is in progress passes to a child, even if the parent has exited, because a worker
+ * cannot be told from a daemon, and would keep the locks of a dead parent.
  *
- *  - The parent has exited or closed the transport. The owner holds a POSIX lock on the socket,
- *    which fork() does not copy, and which the kernel releases in both cases.
- *  - No process has used the transport since fork(). Otherwise two would give the same request
- *    number to different operations. The transport counts its uses twice for that: in private
- *    memory, and in a page that stays shared after fork().
- *
- * If a key cannot be shared, only one process can use it. A child then also takes the transport
- * from a living parent, provided that it is unused since fork() and nothing is in progress on it.
+ * If a key cannot be shared, only one process can use it. A child then takes the transport over,
+ * provided that nothing is in progress on it, and that no process has used it since fork().
+ * Otherwise two would give the same request number to different operations. The transport counts
+ * its uses twice for that: in private memory, and in a page that stays shared after fork().
  */
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "pack.h"
-
-/* A daemon may run before its parent has exited, so it waits this long for that. */
-#define PARENT_EXIT_MS	1000
 
 static void *map_page(int flags)
 {
@@ -69,16 +60,6 @@ void pbft_fork_guard_free(struct fork_guard *g)
 	unmap_page(g->unforked);
 }
 
-bool pbft_transport_lock_socket(const struct pbft_transport *t)
-{
-	return !fcntl(t->fd, F_SETLK, &(struct flock){ .l_type = F_WRLCK });
-}
-
-static bool is_unused(const struct fork_guard *g)
-{
-	return __atomic_load_n(g->shared_uses, __ATOMIC_SEQ_CST) == g->uses;
-}
-
 bool pbft_transport_is_shareable(const struct pbft_transport *t)
 {
 	const struct pbft_client *c;
@@ -99,51 +80,12 @@ static bool is_idle(const struct pbft_transport *t)
 	return !t->calling;
 }
 
-/* A process's name in /proc/PID/stat may contain anything. Its state follows the last ')'. */
-static bool is_running(pid_t pid)
-{
-	char path[32], text[128] = "";
-	const char *end;
-	int fd;
-
-	snprintf(path, sizeof(path), "/proc/%d/stat", pid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	end = read(fd, text, sizeof(text) - 1) > 0 ? strrchr(text, ')') : NULL;
-	close(fd);
-	return end && (!strncmp(end, ") R", 3) || !strncmp(end, ") D", 3));
-}
-
-/*
- * A daemon is recognized by its call of setsid(). Another child waits only if there is something to
- * inherit, and only until its parent sleeps.
- */
-static bool parent_may_be_exiting(const struct pbft_transport *t)
-{
-	return getsid(t->guard.pid) != getsid(0) || (!is_idle(t) && is_running(t->guard.pid));
-}
-
-static bool succeed_parent(struct pbft_transport *t)
-{
-	for (u32 ms = 0; is_unused(&t->guard); ms++) {
-		const bool wait = ms < PARENT_EXIT_MS && parent_may_be_exiting(t);
-
-		if (pbft_transport_lock_socket(t))
-			return true;
-		if (!wait)
-			return !pbft_transport_is_shareable(t) && is_idle(t);
-		usleep(1000);
-	}
-	return false;
-}
-
 static bool claim(struct pbft_transport *t)
 {
 	struct fork_guard *g = &t->guard;
 
 	if (pbft_transport_is_forked(t)) {
-		g->lost = g->lost || !succeed_parent(t);
+		g->lost = g->lost || pbft_transport_is_shareable(t) || !is_idle(t);
 		note_process(g);
 	}
 	if (!g->lost && __sync_bool_compare_and_swap(g->shared_uses, g->uses, g->uses + 1))
@@ -223,7 +165,6 @@ static bool reopen(struct pbft_transport *t)
 	pbft_fork_guard_free(&t->guard);
 	t->guard = guard;
 	t->generation++;
-	pbft_transport_lock_socket(t);
 	if (t->follow)
 		pbft_cert_fetch_end(&t->follow->ask);
 	/*

@@ -199,7 +199,6 @@ int pbft_transport_create(struct pbft_transport **transport,
 		free_transport(t);
 		return ret;
 	}
-	pbft_transport_lock_socket(t);
 	*transport = t;
 	return 0;
 }

@@ -131,11 +131,9 @@ int pbft_fork_guard_init(struct fork_guard *g);
 void pbft_fork_guard_free(struct fork_guard *g);
 /* Can a child of fork() get sessions of its own for all clients? */
 bool pbft_transport_is_shareable(const struct pbft_transport *t);
-/* Mark this process as the owner of the socket. Return false if another process is. */
-bool pbft_transport_lock_socket(const struct pbft_transport *t);
 /*
  * Call this before numbering a request, sending or receiving. In a child of fork(), it creates a new
- * socket and new sessions, unless the child succeeds its parent. Return false if that fails.
+ * socket and new sessions, unless the key cannot be shared. Return false if that fails.
  */
 bool pbft_transport_claim(struct pbft_transport *t);
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A child of a C program never acts for its parent, but a daemon succeeds it.
+# A child of a C program never acts for its parent, even if that has exited.
 # shellcheck source=selftests/user/lib.sh disable=SC2317
 . "${0%/*}/../lib.sh"
 
@@ -17,9 +17,8 @@ start_all --service mvcc
 for action in polls puts unlocks closes; do
 	check "the parent keeps its lock, lease, watch and request if its child $action" holds $action
 done
-check "a program keeps them when it daemonizes" holds daemonizes
-check "it keeps them if it only forks and exits" holds detaches
 check "it keeps them if a callback forks, and the child unlocks" holds returns
+check "a daemon inherits none of them" holds daemonizes
 check "a child makes calls while its parent waits" holds delegates
 check "it does so with a key that cannot be shared" holds delegates $unshared
 check "with such a key it is refused if its parent holds a lock" holds refused $unshared

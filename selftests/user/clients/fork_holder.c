@@ -9,12 +9,10 @@
 #include <pbft/cluster.h>
 #include <pbft/key.h>
 #include <pbft/mvcc.h>
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -32,7 +30,6 @@ static const char *name;
 static int lock_error, watch_error, lease_error, queued_error = 1, events, created;
 static int64_t token;
 static bool forks_at_event;
-static atomic_bool *waiting;	/* shared by parent and child */
 static ino_t forbidden;		/* in a child, the parent's socket */
 
 static ino_t inode_of(int fd)
@@ -54,14 +51,6 @@ int recvmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags, st
 {
 	assert(inode_of(fd) != forbidden);
 	return syscall(SYS_recvmmsg, fd, messages, count, flags, wait);
-}
-
-/* This replaces the function with which libpbft waits for a parent to exit. */
-int usleep(useconds_t us)
-{
-	if (waiting)
-		*waiting = true;
-	return nanosleep(&(struct timespec){ 0, us * 1000L }, NULL);
 }
 
 static void lock_changed(void *arg, int err, int64_t new_token)
@@ -147,7 +136,7 @@ static void check_holder(int others)
 
 static void child_polls(void)
 {
-	assert(!pbft_mvcc_deadline(mvcc));
+	assert(!pbft_mvcc_lock_valid_until(lock) && !pbft_mvcc_deadline(mvcc));
 	while (!lock_error || !watch_error || !lease_error || queued_error > 0)
 		turn();
 	assert(lock_error == -ESTALE && watch_error == -ESTALE && lease_error == -ESTALE);
@@ -199,31 +188,21 @@ static void in_child(void (*work)(void))
 	assert(wait(&status) > 0 && !status);
 }
 
-/* The parent is slow to exit, so that the daemon is the first to run. */
+/* The daemon waits until its parent has exited. It then has a working client, and nothing else. */
 static void daemonize(void)
 {
-	int running[2];
-	char byte;
+	const pid_t parent = getpid();
 
-	assert(!pipe(running));
-	if (fork()) {
-		close(running[1]);
-		_exit(read(running[0], &byte, 1));
-	}
+	forbidden = inode_of(pbft_client_fd(client));
+	if (fork())
+		_exit(0);
 	assert(setsid() > 0);
-	close(running[1]);
-}
-
-/* The same without setsid(). The parent is busy until its child has begun to wait for it. */
-static void detach(void)
-{
-	waiting = mmap(NULL, sizeof(*waiting), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	assert(waiting != MAP_FAILED);
-	if (!fork())
-		return;
-	while (!*waiting && !waitpid(-1, NULL, WNOHANG))
-		;
-	_exit(0);
+	while (getppid() == parent)
+		usleep(1000);
+	child_polls();
+	child_puts();
+	puts("holds");
+	exit(0);
 }
 
 static void fork_in_callback(void)
@@ -257,8 +236,6 @@ static void hold_and_fork(const char *action)
 	hold();
 	if (!strcmp(action, "daemonizes"))
 		daemonize();
-	else if (!strcmp(action, "detaches"))
-		detach();
 	else if (!strcmp(action, "returns"))
 		fork_in_callback();
 	else
