@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * For LD_PRELOAD: the time of day is ahead by CLOCK_AHEAD seconds. If that variable is a path, the
- * number is in that file, which may be overwritten in place while the program runs.
+ * number is in that file, which may be overwritten in place while the program runs. If
+ * CLOCK_SLEPT is set, it is instead the time for which the machine has been suspended.
  */
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -10,12 +11,13 @@
 #include <time.h>
 #include <unistd.h>
 
-static const char *ahead = "0";
+static const char *ahead = "0", *slept;
 
 __attribute__((constructor)) static void begin(void)
 {
 	int fd;
 
+	slept = getenv("CLOCK_SLEPT");
 	ahead = getenv("CLOCK_AHEAD") ?: ahead;
 	if (*ahead != '/')
 		return;
@@ -32,7 +34,9 @@ int clock_gettime(clockid_t id, struct timespec *t)
 	int rc = real(id, t);
 
 	if (!rc && id == CLOCK_REALTIME)
-		t->tv_sec += atoll(ahead);
+		t->tv_sec += slept ? 0 : atoll(ahead);
+	if (!rc && id == CLOCK_MONOTONIC && slept)
+		t->tv_sec -= atoll(ahead);
 	return rc;
 }
 

@@ -392,7 +392,8 @@ void pbft_mvcc_lock_set_wait(struct pbft_mvcc_lock *lock, uint64_t wait);
 int64_t pbft_mvcc_lock_lease(const struct pbft_mvcc_lock *lock);
 /*
  * Return the time of CLOCK_MONOTONIC, in ns, before which the lock's lease cannot expire. Each
- * renewal advances it. It is 0 before the lock is acquired, and after its lease has ended.
+ * renewal advances it, and a suspension of the machine brings it forward, so ask before each step.
+ * It is 0 before the lock is acquired, after it is lost, and in a child of fork().
  */
 uint64_t pbft_mvcc_lock_valid_until(const struct pbft_mvcc_lock *lock);
 /*

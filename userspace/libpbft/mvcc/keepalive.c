@@ -2,13 +2,42 @@
 /* A keepalive renews a lease periodically, until the program closes the keepalive. */
 #include "priv.h"
 
+/*
+ * The program's wait for our deadline does not count a suspension, so look at the clock this often.
+ * All tasks do so at the same moments, which keeps the wakeups few.
+ */
+#define LOOK_EVERY	(100 * NSEC_PER_MSEC)
+#define GRAIN		(1 << 20)	/* ns */
+
 struct pbft_mvcc_keepalive {
 	struct mvcc_task task;
 	s64 lease;
-	u64 sent_at;
+	u64 sent_at, renew_at, until;	/* of CLOCK_BOOTTIME */
 	pbft_mvcc_keepalive_fn fn;
 	void *arg;
 };
+
+u64 mvcc_monotonic(u64 boot_time)
+{
+	const u64 now = now_ns();
+	/* Rounding up hides the time between the two readings, so that the result is steady. */
+	const u64 slept = ((clock_ns(CLOCK_BOOTTIME) - now) | (GRAIN - 1)) + 1;
+
+	/* In a time namespace, @slept may have wrapped around. */
+	return boot_time ? max_t(s64, boot_time - slept, 0) : 0;
+}
+
+void mvcc_task_wake_by(struct mvcc_task *t, u64 boot_time)
+{
+	const u64 now = now_ns(), boot = clock_ns(CLOCK_BOOTTIME);
+
+	mvcc_task_set_timer(t, now + min(max(boot_time, boot) - boot, LOOK_EVERY - now % LOOK_EVERY));
+}
+
+u64 mvcc_keepalive_until(const struct pbft_mvcc_keepalive *k)
+{
+	return k ? k->until : 0;
+}
 
 /*
  * Handle the reply to a renewal. Count the TTL from when the renewal was sent, because the cluster
@@ -27,10 +56,13 @@ static void renewed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader 
 	mvcc_get_bytes(r, 2 * sizeof(u64));
 	ttl = mvcc_get(r, 8);
 	err = err ?: r->bad || !ttl || ttl > PBFT_MVCC_TTL_MAX ? -EBADMSG : 0;
-	if (!err)
-		mvcc_task_set_timer(t, k->sent_at + ttl * NSEC_PER_SEC / 3);
+	if (!err) {
+		k->until = k->sent_at + ttl * NSEC_PER_SEC;
+		k->renew_at = k->sent_at + ttl * NSEC_PER_SEC / 3;
+		mvcc_task_wake_by(t, k->renew_at);
+	}
 	t->m->called++;
-	k->fn(k->arg, err, err ? 0 : k->sent_at + ttl * NSEC_PER_SEC);
+	k->fn(k->arg, err, err ? 0 : mvcc_monotonic(k->until));
 }
 
 static void renew(struct mvcc_task *t, u64 now)
@@ -46,7 +78,11 @@ static void renew(struct mvcc_task *t, u64 now)
 		mvcc_task_end(t);
 		return;
 	}
-	k->sent_at = now;
+	if (clock_ns(CLOCK_BOOTTIME) < k->renew_at) {
+		mvcc_task_wake_by(t, k->renew_at);
+		return;
+	}
+	k->sent_at = clock_ns(CLOCK_BOOTTIME);
 	mvcc_put(&w, k->lease, 8);
 	if (mvcc_send(t, MVCC_RENEWAL, PBFT_MVCC_RENEW, &w, renewed, k))
 		mvcc_task_set_timer(t, now + 100 * NSEC_PER_MSEC);

@@ -18,7 +18,6 @@ struct pbft_mvcc_lock {
 	struct pbft_mvcc_keepalive *keepalive;
 	struct pbft_mvcc_watch *watch;
 	s64 lease, token;
-	u64 until;			/* the lease is valid at least until this time */
 	/* Stop waiting, and fail with -EBUSY, if the lock is still not ours at this time. */
 	u64 give_up;
 	bool first;			/* no other contender's key is older than ours */
@@ -55,6 +54,11 @@ static void fail(struct pbft_mvcc_lock *l, int err)
 	l->fn(l->arg, err, l->token);
 }
 
+static bool is_renewed(const struct pbft_mvcc_lock *l)
+{
+	return clock_ns(CLOCK_BOOTTIME) < mvcc_keepalive_until(l->keepalive);
+}
+
 /*
  * Report the lock as acquired if our key is the oldest of all contenders' keys and the lease is
  * known to be valid. After an outage the lease may still exist, but only a successful renewal
@@ -62,9 +66,9 @@ static void fail(struct pbft_mvcc_lock *l, int err)
  */
 static void acquire(struct pbft_mvcc_lock *l)
 {
-	if (!l->first || now_ns() >= l->until)
+	if (!l->first || !is_renewed(l))
 		return;
-	mvcc_task_set_timer(&l->task, l->until);
+	mvcc_task_wake_by(&l->task, mvcc_keepalive_until(l->keepalive));
 	if (l->held)
 		return;
 	l->held = true;
@@ -77,7 +81,10 @@ static void lock_timer(struct mvcc_task *t, u64 now)
 	struct pbft_mvcc_lock *l = container_of(t, struct pbft_mvcc_lock, task);
 
 	if (!t->m->closing) {
-		fail(l, l->held ? -ETIMEDOUT : -EBUSY);
+		if (l->held && is_renewed(l))
+			mvcc_task_wake_by(t, mvcc_keepalive_until(l->keepalive));
+		else
+			fail(l, l->held ? -ETIMEDOUT : -EBUSY);
 		return;
 	}
 	/* The user closed the client without closing the lock first, so free the lock here. */
@@ -90,7 +97,6 @@ static void renewed(void *arg, int err, u64 until)
 {
 	struct pbft_mvcc_lock *l = arg;
 
-	l->until = until;
 	if (err)
 		fail(l, err);
 	else
@@ -152,11 +158,15 @@ static int check(struct pbft_mvcc_lock *l)
 
 static void key_changed(void *arg, int err, const struct pbft_mvcc_update *u)
 {
-	bool deleted = err == PBFT_MVCC_COMPACTED;
+	struct pbft_mvcc_lock *l = arg;
+	bool deleted = false;
 
 	for (size_t i = 0; i < u->n_events; i++)
 		deleted |= !u->events[i].kv.version;
-	fail(arg, deleted ? check(arg) : err);
+	if (deleted && l->first)
+		fail(l, PBFT_MVCC_KEY_NOT_FOUND);
+	else
+		fail(l, deleted || err == PBFT_MVCC_COMPACTED ? check(l) : err);
 }
 
 /*
@@ -268,7 +278,9 @@ s64 pbft_mvcc_lock_lease(const struct pbft_mvcc_lock *l)
 
 u64 pbft_mvcc_lock_valid_until(const struct pbft_mvcc_lock *l)
 {
-	return l && l->held ? l->until : 0;
+	if (!l || !l->held || mvcc_task_is_inherited(&l->task))
+		return 0;
+	return mvcc_monotonic(mvcc_keepalive_until(l->keepalive));
 }
 
 int pbft_mvcc_lock_close(struct pbft_mvcc_lock *l, u64 timeout, pbft_mvcc_done_fn done, void *arg)

@@ -129,6 +129,18 @@ int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one);
 /* If @err is PBFT_MVCC_DENIED, keep its reason, which is in @r (error.c). Return @err. */
 int mvcc_note_denial(struct pbft_mvcc *m, int err, const struct mvcc_reader *r);
 
+/* ---- the time of leases (keepalive.c) ------------------------------------------------ */
+
+/*
+ * Leases expire also while this machine is suspended, so their times are of CLOCK_BOOTTIME. Return
+ * such a time as one of CLOCK_MONOTONIC, which holds until the next suspension.
+ */
+u64 mvcc_monotonic(u64 boot_time);
+/* Call the task's timer at @boot_time. It is also called earlier, and must then repeat this. */
+void mvcc_task_wake_by(struct mvcc_task *t, u64 boot_time);
+/* Return the time of CLOCK_BOOTTIME before which the renewed lease cannot expire. */
+u64 mvcc_keepalive_until(const struct pbft_mvcc_keepalive *k);
+
 /* ---- memory of results (arena.c) ---------------------------------------------------- */
 
 /* Allocations that are freed together. After one has failed, @err has the reason. */

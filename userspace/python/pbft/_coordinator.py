@@ -51,6 +51,7 @@ _FUNCTIONS = {
     "lock_open": (c_int, [_HANDLE, c_void_p, c.Slice, c.Slice, c_int64, _CHANGED, c_void_p]),
     "lock_set_wait": (None, [c_void_p, c_uint64]),
     "lock_lease": (c_int64, [c_void_p]),
+    "lock_valid_until": (c_uint64, [c_void_p]),
     "lock_close": (c_int, [c_void_p, c_uint64, _DONE, c_void_p]),
     "lock_holder": (c_int, [c_void_p, c.Slice, c_uint64, _DONE, c_void_p]),
 }
@@ -61,6 +62,8 @@ _CLASSES: dict[int, Callable[[str], Exception]] = {
     9: Compacted, 12: LeaseNotFound, 16: UnexpectedAnswer, 17: Denied,
 }
 _QUEUE_EVENTS, _QUEUE_BYTES = 1024, 4 << 20     # a watch pauses when this much is unread
+_VALIDITY_AGE = 0.1                             # seconds between two copies of a lock's validity
+_UNRENEWED = "the lock is lost: its lease could not be renewed in time"
 INHERITED = "this was begun before fork(), and belongs to the parent process"
 
 
@@ -199,19 +202,33 @@ class LockState(Subscription):
     def __init__(self, owner: Coordinator, name: Data, value: Data, ttl: float) -> None:
         super().__init__(owner)
         self.token = self.lease = 0
+        self._until = 0                 # of CLOCK_BOOTTIME, which counts a suspension
         self.ttl = ttl_seconds(ttl)
         self.open("lock_open", c.slice_of(name), c.slice_of(value), self.ttl, owner.changed)
 
     def changed(self, err: int, argument: Any) -> None:
         super().changed(err, argument)
         if not err:
+            self.copy_validity()
             self.token, self.lease = argument, self.owner.call("lock_lease", self.handle)
         elif err == -errno.EBUSY:
             self.error = Timeout(self.owner.call("strerror", err).decode())
         elif self.token:
-            self.error = LockLost("the lock is lost: " + (
-                "its lease could not be renewed in time" if isinstance(self.error, Timeout)
-                else str(self.error)))
+            self.error = LockLost(_UNRENEWED if isinstance(self.error, Timeout)
+                                  else f"the lock is lost: {self.error}")
+
+    def copy_validity(self) -> None:
+        """Keep what libpbft knows, so that any thread can ask for it without entering libpbft."""
+        slept = time.clock_gettime_ns(time.CLOCK_BOOTTIME) - time.monotonic_ns()
+        until = self.owner.call("lock_valid_until", self.handle)
+        self._until = until and until + slept
+
+    @property
+    def loss(self) -> Optional[Exception]:
+        """Return the error, or the one that libpbft will report when it next runs."""
+        if self.token and self.lasts and time.clock_gettime_ns(time.CLOCK_BOOTTIME) >= self._until:
+            return LockLost(_UNRENEWED)
+        return self.error
 
     def acquire(self, timeout: Optional[float], wait: Optional[float]) -> Steps[None]:
         """Acquire the lock.
@@ -262,6 +279,7 @@ class Coordinator:
         self.pid = os.getpid()
         self._pending: dict[int, Callable[[int, Any], None]] = {}
         self.subscriptions: dict[int, Subscription] = {}
+        self._copied_at = 0.0
         self.numbers = itertools.count(1)
         # Keep references to these callbacks, because libpbft stores only their addresses.
         self.done, self.updated = _DONE(self._done), _UPDATED(self._changed)
@@ -297,6 +315,11 @@ class Coordinator:
     def poll(self) -> int:
         result = int(self.call("poll", self._handle, 0))
         self.guard_session()
+        if time.monotonic() >= self._copied_at + _VALIDITY_AGE:
+            self._copied_at = time.monotonic()
+            for subscription in list(self.subscriptions.values()):
+                if isinstance(subscription, LockState):
+                    subscription.copy_validity()
         return result
 
     def guard_session(self) -> None:

@@ -72,8 +72,9 @@ class LockBase:
 
     @property
     def held(self) -> bool:
-        """Has the lock been acquired, and is it not known to be lost?"""
-        return bool(self._state and self._state.token and self._state.lasts)
+        """Has the lock been acquired, and is it neither overdue nor known to be lost?"""
+        state = self._state
+        return bool(state and state.token and state.lasts and not state.loss)
 
     def _begin(self, owner: Coordinator, timeout: Optional[float]) -> Steps[None]:
         if self._state and self._state.handle:
@@ -85,7 +86,7 @@ class LockBase:
     def _end(self, kind: Optional[type[BaseException]]) -> Steps[None]:
         if not self._state:
             return
-        error = self._state.error
+        error = self._state.loss
         yield from self._state.release(_patience(kind, self._state.ttl))
         if isinstance(error, LockLost) and not kind:
             raise error

@@ -36,6 +36,21 @@ static void lock_changed(void *arg, int err, s64 token)
 	h->lost = err;
 }
 
+/* After other errors the lease still protects the command, which so has time to clean up. */
+static bool is_free(int lost)
+{
+	return lost > 0 && lost != PBFT_MVCC_DENIED;
+}
+
+/* The clocks are read first, so that a suspension in between can only make the result too early. */
+static void note_validity(struct holder *h)
+{
+	const u64 boot = clock_ns(CLOCK_BOOTTIME), slept = boot - now_ns();
+	const u64 until = pbft_mvcc_lock_valid_until(h->lock);
+
+	h->supervisor->valid_until = until ? until + slept : 0;
+}
+
 static void handle_signal(struct holder *h)
 {
 	struct signalfd_siginfo info;
@@ -69,13 +84,13 @@ static void poll_once(struct holder *h, u64 until)
 	handle_signal(h);
 	h->lost = min(pbft_mvcc_poll(h->t->mvcc, 0), 0) ?: h->lost;
 	if (h->lock && !h->lost)
-		h->supervisor->valid_until = pbft_mvcc_lock_valid_until(h->lock);
+		note_validity(h);
 }
 
 /* After an outage, the lock may be granted with too little time left. The next renewal mends that. */
 static bool may_begin(const struct holder *h, char **command)
 {
-	return h->token && (!*command || now_ns() < supervisor_deadline(h->supervisor));
+	return h->token && (!*command || !supervisor_is_late(h->supervisor));
 }
 
 /*
@@ -135,15 +150,16 @@ static int hold_lock(struct holder *h, char **command)
 		h->lost = h->lost ?: -ETIMEDOUT;
 	else if (!h->lost || (*command && !h->child))
 		return h->status;
-	report_error("the lock is lost, because %s%s",
-		     h->lost == -ETIMEDOUT ? "its lease could not be renewed in time" :
-		     h->lost > 0 && h->lost != PBFT_MVCC_DENIED ?
-		     "its lease has ended or its key was deleted" :
-		     pbft_mvcc_explain(h->t->mvcc, h->lost),
-		     *command ? "; the command is stopped" : "");
+	if (is_free(h->lost))
+		h->supervisor->valid_until = 0;
 	if (h->child)
 		supervisor_stop(h->child);
 	h->child = 0;
+	report_error("the lock is lost, because %s%s",
+		     h->lost == -ETIMEDOUT ? "its lease could not be renewed in time" :
+		     is_free(h->lost) ? "its lease has ended or its key was deleted" :
+		     pbft_mvcc_explain(h->t->mvcc, h->lost),
+		     *command ? "; the command is stopped" : "");
 	return EXIT_CLUSTER;
 }
 

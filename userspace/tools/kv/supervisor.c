@@ -2,9 +2,12 @@
 /* Supervises the command that pbft-kv lock or elect runs. See supervisor.h. */
 #include <dirent.h>
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -19,6 +22,12 @@
 #define KILL_MARGIN	(NSEC_PER_SEC / 2)
 #define RETRY_US	10000
 
+/* The lease expires also while this machine is suspended. */
+static u64 boot_ns(void)
+{
+	return clock_ns(CLOCK_BOOTTIME);
+}
+
 /*
  * A lease is renewed when two thirds of it remain. A short one must leave time for the renewal's
  * answer, so KILL_MARGIN shrinks to a tenth of the TTL, and KILL_AFTER to a fifth.
@@ -30,11 +39,17 @@ static u64 kill_deadline(const struct supervisor *s)
 	return until - min(until, margin);
 }
 
-u64 supervisor_deadline(const struct supervisor *s)
+/* Return the time at which the command gets SIGTERM, unless the lease is renewed. */
+static u64 term_deadline(const struct supervisor *s)
 {
 	const u64 kill_at = kill_deadline(s), grace = min_t(u64, KILL_AFTER, s->ttl / 5);
 
 	return kill_at - min(kill_at, grace);
+}
+
+bool supervisor_is_late(const struct supervisor *s)
+{
+	return boot_ns() >= term_deadline(s);
 }
 
 /*
@@ -111,11 +126,11 @@ static void kill_descendants(pid_t command)
 
 static void end_descendants(const struct supervisor *s, pid_t command)
 {
-	const u64 kill_at = now_ns() + KILL_AFTER;
+	const u64 kill_at = boot_ns() + KILL_AFTER;
 
-	if (now_ns() < kill_deadline(s))
+	if (boot_ns() < kill_deadline(s))
 		signal_descendants(command, SIGTERM);
-	while (has_children() && now_ns() < min(kill_at, kill_deadline(s)))
+	while (has_children() && boot_ns() < min(kill_at, kill_deadline(s)))
 		usleep(RETRY_US);
 	kill_descendants(command);
 }
@@ -136,22 +151,27 @@ static void exec_command(char **command, const sigset_t *mask, pid_t parent)
 	_exit(access(command[0], F_OK) ? 127 : 126);
 }
 
-static int next_signal(const sigset_t *all, siginfo_t *info, u64 until)
+/* Return the next signal, which is 0 at the time @until. A timeout would not count a suspension. */
+static struct signalfd_siginfo next_signal(int signals, int timer, u64 until)
 {
-	const u64 now = now_ns(), ns = max(until, now) - now;
+	const struct itimerspec at = { .it_value = { until / NSEC_PER_SEC, until % NSEC_PER_SEC } };
+	struct pollfd p[] = { { signals, POLLIN, 0 }, { timer, POLLIN, 0 } };
+	struct signalfd_siginfo info;
 
-	return sigtimedwait(all, info, &(struct timespec){ ns / NSEC_PER_SEC, ns % NSEC_PER_SEC });
+	if (until && !timerfd_settime(timer, TFD_TIMER_ABSTIME, &at, NULL))
+		poll(p, ARRAY_SIZE(p), -1);
+	return read(signals, &info, sizeof(info)) > 0 ? info : (struct signalfd_siginfo){ 0 };
 }
 
 /*
  * Wait for the command @child, and return its exit status. A command that ends by itself may leave
  * processes behind on purpose. Those of an interrupted one would still be doing its work.
  */
-static int watch_command(struct supervisor *s, pid_t child, const sigset_t *all, pid_t parent)
+static int watch_command(struct supervisor *s, pid_t child, int signals, int timer, pid_t parent)
 {
 	for (;;) {
-		siginfo_t info;
-		const int signal = next_signal(all, &info, supervisor_deadline(s));
+		const struct signalfd_siginfo info = next_signal(signals, timer, term_deadline(s));
+		const int signal = info.ssi_signo;
 		int status;
 		pid_t pid;
 
@@ -159,7 +179,8 @@ static int watch_command(struct supervisor *s, pid_t child, const sigset_t *all,
 			kill_descendants(child);
 			return EXIT_CLUSTER;
 		}
-		if (signal > 0 && signal != STOP_SIGNAL && info.si_code == SI_USER && info.si_pid == parent)
+		if (signal && signal != STOP_SIGNAL && info.ssi_code == SI_USER &&
+		    (pid_t)info.ssi_pid == parent)
 			kill(child, signal);
 		while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
 			if (pid != child)
@@ -168,7 +189,7 @@ static int watch_command(struct supervisor *s, pid_t child, const sigset_t *all,
 				end_descendants(s, 0);
 			return exit_status(status);
 		}
-		s->expired = now_ns() >= supervisor_deadline(s);
+		s->expired = supervisor_is_late(s);
 		if (s->expired || signal == STOP_SIGNAL) {
 			end_descendants(s, child);
 			return EXIT_CLUSTER;
@@ -183,16 +204,18 @@ static int watch_command(struct supervisor *s, pid_t child, const sigset_t *all,
 static int supervise(struct supervisor *s, char **command, const sigset_t *mask, const sigset_t *all,
 		     pid_t parent)
 {
+	const int signals = signalfd(-1, all, SFD_CLOEXEC | SFD_NONBLOCK);
+	const int timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
 	const pid_t self = getpid();
 	pid_t child;
 
 	if (prctl(PR_SET_CHILD_SUBREAPER, 1) || prctl(PR_SET_PDEATHSIG, ORPHAN_SIGNAL) ||
 	    getppid() != parent)
 		return EXIT_CLUSTER;
-	s->expired = now_ns() >= supervisor_deadline(s);
+	s->expired = supervisor_is_late(s);
 	if (s->expired)
 		return EXIT_CLUSTER;
-	child = fork();
+	child = signals < 0 || timer < 0 ? -1 : fork();
 	if (child < 0) {
 		report_error("cannot start a process: %s", strerror(errno));
 		return EXIT_USAGE;
@@ -202,7 +225,7 @@ static int supervise(struct supervisor *s, char **command, const sigset_t *mask,
 	/* Survive a SIGSTOP or SIGKILL that is sent to pbft-kv's process group, or to its name. */
 	setsid();
 	prctl(PR_SET_NAME, "pbft-supervisor");
-	return watch_command(s, child, all, parent);
+	return watch_command(s, child, signals, timer, parent);
 }
 
 struct supervisor *supervisor_new(u64 ttl)

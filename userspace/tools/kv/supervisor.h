@@ -17,15 +17,15 @@
 /* This is in memory that the caller and the supervisor share. */
 struct supervisor {
 	u64 ttl;			/* of the lease, in ns */
-	atomic_ullong valid_until;	/* the caller advances this after each renewal */
+	atomic_ullong valid_until;	/* of CLOCK_BOOTTIME; 0: the lock is free already */
 	atomic_bool interrupted;	/* the caller has been asked to stop */
 	atomic_bool expired;		/* the supervisor has ended the command because of @valid_until */
 };
 
 /* Return NULL with errno on failure. The memory lasts as long as the process. */
 struct supervisor *supervisor_new(u64 ttl);
-/* Return the time at which the command gets SIGTERM, unless the lease is renewed. */
-u64 supervisor_deadline(const struct supervisor *s);
+/* Must the command stop, because the lease may soon expire? */
+bool supervisor_is_late(const struct supervisor *s);
 /*
  * Start @command with the signal mask @mask. Return the supervisor's pid, or -1 with errno. The
  * supervisor passes on the caller's signals, and exits with the command's status. If the caller
@@ -34,7 +34,7 @@ u64 supervisor_deadline(const struct supervisor *s);
 pid_t supervisor_start(struct supervisor *s, char **command, const sigset_t *mask);
 /*
  * Send SIGTERM to the command and its descendants, and SIGKILL two seconds later, or sooner if the
- * lease may expire. Return when they are gone.
+ * lease may expire. If the lock is free already, only send SIGKILL. Return when they are gone.
  */
 void supervisor_stop(pid_t supervisor);
 /*
