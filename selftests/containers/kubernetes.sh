@@ -55,7 +55,7 @@ check "a replica is unprivileged, on a read-only root" is_confined pbft-0-0
 check "so is a gateway" is_confined "$(a_pod_of pbft-etcd)"
 for m in 0 1 2 3; do
 	check_is "the node of pbft-$m gets only that replica's key" "$(keys_of pbft-$m-0)" \
-		"Key = $(cat "/proc/$(pid_of pbft-$m-0)/root/var/lib/pbft/r.key")"
+		"Key = $(head -c 44 "/proc/$(pid_of pbft-$m-0)/root/var/lib/pbft/r.key")"
 done
 check_is "no gateway may share a node with a replica" "$(kubectl get pod "$(a_pod_of pbft-etcd)" \
 	-o 'jsonpath={.spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution..app}')" pbft

@@ -39,12 +39,12 @@ mode()
 }
 
 # ---- genkey and pubkey
-run 0 genkey a.key && [ "$(mode a.key)" = 600 ] && [ "$(wc -c <a.key)" -eq 45 ]
+run 0 genkey a.key && [ "$(mode a.key)" = 600 ] && [ "$(cut -c 45- a.key)" = '#private-key' ]
 ok $? "genkey FILE writes a key that only its owner can read"
 cp a.key kept
 run 1 genkey a.key && cmp -s a.key kept && line_is err "pbftctl genkey: a.key: File exists"
 ok $? "genkey never overwrites a file"
-run 0 pubkey a.key && cp out a.pub && [ "$(wc -c <a.pub)" -eq 45 ]
+run 0 pubkey a.key && cp out a.pub && [ "$(cut -c 45- a.pub)" = '#public-key' ]
 ok $? "pubkey FILE prints a public key"
 timeout 20 "$ctl" pubkey <a.key >out && cmp -s out a.pub
 ok $? "pubkey reads standard input"
@@ -56,12 +56,11 @@ line_is err "pbftctl pubkey: standard input: cannot read the private key: Bad fi
 ok $? "pubkey reports a closed standard input"
 timeout 20 "$ctl" genkey 2>err | timeout 20 "$ctl" pubkey >out && [ ! -s err ] && ! cmp -s out a.pub
 ok $? "genkey | pubkey, another key each time, no warning for a pipe"
-timeout 20 "$ctl" genkey >open.key 2>err
-line_is err "pbftctl genkey: warning: others may read the file to which the private key is written"
-ok $? "genkey warns when its output is a file that others may read"
+(umask 027 && timeout 20 "$ctl" genkey >redirected.key) && [ "$(mode redirected.key)" = 600 ]
+ok $? "genkey keeps everybody else from reading the file of its output"
 # The test vector of RFC 7748, section 6.1: the private key 0x77..2a and its public key.
 echo 'dwdtCnMYpX08FsFyUbJmRd9ML4frwJkqsXf7pR25LCo=' >rfc.key
-run 0 pubkey rfc.key && line_is out 'hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo='
+run 0 pubkey rfc.key && line_is out 'hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo=#public-key'
 ok $? "pubkey agrees with RFC 7748"
 echo 'not a key' >bad.key
 run 1 pubkey bad.key && grep -q 'bad\.key' err
@@ -76,7 +75,7 @@ ok $? "genconf makes a key for every node, mode 0600"
 run 0 check c.conf &&
 	line_is out "c.conf: cluster 0x000000000000002a, epoch 1: 4 replicas, 1 may be faulty, quorum 3, 3 clients"
 ok $? "genconf writes a cluster file that check accepts"
-run 0 pubkey keys/client-101.key && grep -q "^PublicKey = $(cat out)\$" c.conf
+run 0 pubkey keys/client-101.key && grep -q "^PublicKey = $(head -c 44 out)\$" c.conf
 ok $? "the generated cluster file holds the public keys"
 cp keys/replica-2.key kept
 run 1 genconf --replica $reps --clients 100-102 --keys keys && cmp -s kept keys/replica-2.key &&

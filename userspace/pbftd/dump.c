@@ -180,7 +180,7 @@ static int print_records(struct pbft_store *st, struct dump *dump)
 
 int pbft_dump_records(const struct options *o)
 {
-	struct pbft_store *st = open_to_read(o);
+	struct pbft_store *st = protect_output(OUTPUT_DATA) ? open_to_read(o) : NULL;
 	struct dump dump;
 	bool whole;
 	int rc;

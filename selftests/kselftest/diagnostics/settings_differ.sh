@@ -82,7 +82,7 @@ check "log, show and wait of a peer report the different member list" \
 	names 0 '3 has a different membership: 5 replicas, this one 4'
 check "log, show and wait of replica 3 report the different member list" \
 	names 3 'a different membership: 4 replicas, this one 5'
-printf '[Client]\nId = 200\nPublicKey = %s\n' "$(cat "$KEYS/replica-0.key")" | cat "$CONF" - >"$T/leak"
+printf '[Client]\nId = 200\nPublicKey = %s\n' "$(head -c 44 "$KEYS/replica-0.key")" | cat "$CONF" - >"$T/leak"
 check "syncconf refuses a cluster file that contains the private key" \
 	refused 'private key' in_ns 0 pbftctl syncconf "$NAME" "$T/leak"
 check "the other three replicas still serve" kv put alpha two

@@ -48,7 +48,7 @@ check_is "show lists four replicas and ten clients" \
 	"$(grep -c '^  replica ' "$T/show") $(grep -c '^  client ' "$T/show")" "4 10"
 ctl show "$NAME" --json >"$T/json"
 for id in 0 1 2 3; do
-	private=$(cat "$KEYS/replica-$id.key")
+	private=$(head -c 44 "$KEYS/replica-$id.key")
 	if grep -q -F "$private" "$T/json" "$T/show" "$T/shown.conf"; then
 		ok 1 "show or showconf has printed a private key"
 	fi

@@ -273,7 +273,7 @@ run()
 
 new_cluster
 public=$("$bin/pbftctl" pubkey keys/client-101.key)
-sed "s|$public|$(cat keys/client-101.key)|" cluster.conf >shown.conf
+sed "s|$public|$(head -c 44 keys/client-101.key)|" cluster.conf >shown.conf
 start_all
 run store swap logged ranges raw arguments files threads closing sessions many cancel
 check "pbft-kv reads what the Python client stored" [ "$(kv 101 get swap)" = 2 ]

@@ -77,7 +77,7 @@ cp new.conf cluster.conf
 check "setconf refuses the key of another replica" \
 	ends 1 'has id 1, which cannot change to 2' \
 	setconf ./db.1 new.conf --key keys/replica-2.key
-printf '[Client]\nId = 201\nPublicKey = %s\n' "$(cat keys/replica-2.key)" >>cluster.conf
+printf '[Client]\nId = 201\nPublicKey = %s\n' "$(head -c 44 keys/replica-2.key)" >>cluster.conf
 check "reload refuses a cluster file that contains the private key" \
 	ends 1 'client 201 .* private key' reload ./db.2
 check "syncconf --dry-run refuses a cluster file that contains the private key" \

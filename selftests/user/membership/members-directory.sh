@@ -79,6 +79,6 @@ check "invite writes no bundle for a key that is not the standby's" \
 agree standby "$(machine 8)" "$(pbftctl pubkey own.key)" "$(pbftctl pubkey --sign own.key)"
 stop_all
 check "the bundle of a registered standby needs no cluster" ctl invite "$(machine 8)" --standby-key own.key
-check_is "it has the given key" "$(key_in "$(bundle 8)")" "$(cat own.key)"
+check_is "it has the given key" "$(key_in "$(bundle 8)")" "$(head -c 44 own.key)"
 check "it cannot promote the standby" refuses excludes invite "$(machine 8)" --standby-key own.key --add
 done_testing

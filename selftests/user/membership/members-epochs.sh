@@ -70,7 +70,7 @@ halt TERM 3
 for round in 1 2 3; do
 	check "epoch $((round + 2)) begins without replica 3" change rekey
 done
-[ "$(cat keys/* db.0/members/* | grep -c -a -F "$(cat first.key)")" = 0 ]
+[ "$(cat keys/* db.0/members/* | grep -c -a -F "$(head -c 44 first.key)")" = 0 ]
 ok $? "a voter's first private key is in no file after key rotations"
 halt TERM 2
 boot 3

@@ -58,6 +58,19 @@ hold supervisor lock supervisor --ttl 600
 kill -9 "$(cat supervisor.supervisor)"
 check "the job ends when its supervisor is killed" alone supervisor
 
+printf 'trap "touch cleaned" TERM; echo $PBFT_LOCK_LEASE >lease; while :; do sleep 1 & wait; done\n' >tidy
+kv 102 lock revoked --ttl 600 sh tidy 2>revoked.err &
+holder=$!
+within 60 [ -s lease ] && kv 100 lease revoke "$(cat lease)" || bail "the lock cannot be revoked"
+wait $holder
+[ $? = 3 ] && [ ! -e cleaned ] && grep -q 'its lease has ended' revoked.err
+ok $? "the job of a revoked lock gets no time to go on"
+
+check_is "the options after a command's first word are its own" \
+	"$(kv 100 lock words --ttl 5 echo -0 -c x --ttl 3 -- -h)" '-0 -c x --ttl 3 -- -h'
+check_is "so they are for elect" "$(kv 100 elect --wait 0 words --ttl 5 me -q echo -q --json)" '-q --json'
+check_is "a name may follow --" "$(kv 100 elect words -- -me echo -q)" -q
+
 check "a command may outlast the TTL" kv 100 lock long --ttl 3 -- sleep 4
 left=$(kv 100 lock left -- sh -c 'sleep 600 >/dev/null 2>&1 & echo $!')
 check "a command that ends by itself may leave a process behind" kill "$left"

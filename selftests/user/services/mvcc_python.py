@@ -59,6 +59,29 @@ def large(client):
     assert client.delete(key) and client.delete("big/", prefix=True) and not client.get("big/a")
 
 
+def listing(client):
+    """list() shows one revision, whatever is written between its pages"""
+    async def write_between_pages():
+        async with pbft.AsyncClient(timeout=LONG) as other:
+            async for key, value in other.list("pages/"):
+                await other.put("pages/9", key)
+                yield key, value
+
+    async def collect():
+        return [record async for record in write_between_pages()]
+
+    # Together these records exceed any page.
+    records = [(b"pages/%d" % i, bytes(50000 if i < 2 else 1400000)) for i in range(10)]
+    for key, value in records:
+        client.put(key, value)
+    assert asyncio.run(collect()) == records
+    client.put(*records[-1])
+    pages = client.list("pages/")
+    first = next(pages)
+    client.delete("pages/", prefix=True)
+    assert [first, *pages] == records
+
+
 def watching(client):
     """a watch gets other threads' writes, even more than its queue holds, and ends when closed"""
     def write():
@@ -160,7 +183,7 @@ def asynchronous(_):
 
 
 with pbft.Client(timeout=LONG) as shared:
-    for case in transactions, large, watching, locks, lost, leases, asynchronous:
+    for case in transactions, large, listing, watching, locks, lost, leases, asynchronous:
         try:
             case(shared)
             print(0, case.__doc__, flush=True)

@@ -123,7 +123,7 @@ s.connect("redis.sock")
 s.sendall(sys.argv[1].encode() + b"\r\n")
 sys.exit(s.recv(99).startswith(b"-"))' "$1" || bail "pbft-redis refuses $1"
 }
-{ seq 700 | sed 's/$/\t(hash)/' && printf '\0zero\t1\n'; } | kv 100 load - >out 2>err
+{ seq 700 | sed 's/$/\t(hash)/' && printf '\0zero\t1\n'; } | kv 100 load --exact - >out 2>err
 kv 100 --backup dump >backup && [ "$(wc -l <backup)" = 703 ] && caught_up &&
 	in_database --backup | cmp - backup
 ok $? "with the service redis, pbft-kv and pbftd write the same backup of strings"

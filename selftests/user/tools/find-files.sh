@@ -56,6 +56,14 @@ check "pbft-kv reads a value with the files in /etc/pbft" [ "$(here "$kv" get fr
 check "pbft-bench runs with the files in /etc/pbft" works "$bench" -n 5 --warmup 0 -j result
 check "pbft-bench runs one client with the default key" grep -q '"clients": 1,' result
 
+mkdir own && cp cluster.conf own && cp keys/client-103.key own/client.key
+check "the key beside a named cluster file wins over the machine's" works "$kv" -c own/cluster.conf -i 103 get fruit
+check "so it does for pbft-bench" works "$bench" -c own/cluster.conf -i 103 -n 5 --warmup 0
+check "and for Python" works env PYTHONPATH="$USER_TEST/userspace/python" LD_LIBRARY_PATH="$bin/../lib" \
+	python3 -B -c 'import pbft; assert pbft.Client("own/cluster.conf").id == 103'
+ln -sf missing own/client.key
+check "a dangling link there is an error" exits 2 'own/client.key: cannot read' "$kv" -c own/cluster.conf get fruit
+
 cp keys/client-102.key $site/client.key
 PBFT_KEY=keys/client-103.key
 export PBFT_KEY

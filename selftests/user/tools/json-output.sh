@@ -32,8 +32,8 @@ start 0 --genesis --journal j0 --journal-size 16M
 for i in 1 2 3; do start $i --genesis; done
 printf 'bytes\t\377\ntext\tna\303\257ve "x"\n' >table
 records='[{"key": "bytes", "value_hex": "ff"}, {"key": "text", "value": "na\xefve \"x\""}]'
-check_json 'j[-1] == {"acknowledged": 2, "records": 2}' pbft-kv --json load table
-check_json 'j[-1]["right"] == 2' pbft-kv --json verify table
+check_json 'j[-1] == {"acknowledged": 2, "records": 2}' pbft-kv --json load --exact table
+check_json 'j[-1]["right"] == 2' pbft-kv --json verify --exact table
 check_json "j == $records" pbft-kv --json dump
 check_json 'j == [{"key": "text"}]' pbft-kv --json list t
 check_json 'j == [{"value_hex": "ff"}]' pbft-kv get --json bytes

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Cluster files, keys, bundles, tables and lists must be read identically with a byte-order mark,
-# CR LF or no last newline. An unreadable file is refused with the cause, and nothing is stored.
+# Cluster files, keys, bundles, tables and lists must be read identically with a byte-order mark or
+# CR LF. An unreadable or ambiguous file is refused with the cause, and nothing is stored.
 # With -0 every byte is significant.
 # shellcheck disable=SC2317,SC2086,SC2094,SC2119 # called by name; an option may be none
 # shellcheck source=selftests/user/lib.sh
@@ -69,7 +69,7 @@ for row in 'utf16 iconv -f UTF-16 -t' 'utf16be iconv -f UTF-16 -t' 'mac bare CR'
 	form=${row%% *} cause=${row#* }
 	$form <cluster.conf >saved/cluster.conf
 	check "a cluster file in the form $form is refused with the cause" refused saved/cluster.conf "$cause"
-	{ echo '# a comment' && cat keys/client-100.key; } | $form >saved/key
+	{ echo '# a comment' && cut -c -44 keys/client-100.key; } | $form >saved/key
 	! "$bin/pbftctl" pubkey saved/key >out 2>&1 && grep -q -- "$cause" out
 	ok $? "so is a key"
 	$form <"$1" >saved/bundle
@@ -91,7 +91,7 @@ printf 'apple\nplum\ngrüne Birne\n' >list
 # Delete all keys from the store.
 clear_store()
 {
-	kv 100 -0 list >keys.all && tr '\0' '\n' <keys.all | while read -r key; do
+	kv 100 -0 list >keys.all && tr '\0' '\n' <keys.all | while IFS= read -r key; do
 		kv 100 del "$key" || return 1
 	done
 }
@@ -108,7 +108,11 @@ trailing()
 {
 	if grep -q '	'; then cat table; else sed "s/\$/ $nbsp/" list; fi
 }
-for form in cat crlf marked unterminated everything trailing; do
+windows()
+{
+	crlf | marked
+}
+for form in cat crlf marked windows trailing; do
 	check "a table and a list of keys are read in the form $form" loads $form
 done
 
@@ -129,13 +133,38 @@ same()
 	clear_store && kv 100 -q $2 load "$1" >out 2>err && kv 100 $2 dump 2>>err | cmp "$1" -
 }
 printf 'a\tends with CR\r\nb\tdoes not\n' >mixed
-same mixed && grep -q 'CR LF' err
-ok $? "a CR at the end of only some values is kept, with a warning"
+clear_store && kv 100 -q load --exact mixed >out && kv 100 dump | head -n 2 | cmp mixed -
+ok $? "with --exact, a CR at the end of only some values is kept"
 printf 'a\0ends with CR\r\0\357\273\277b\0\377\376\0' >pairs
 check "with -0 every byte is kept" same pairs -0
 printf 'a\t1\r\nb\t2\r\n' | tr '\n' '\0' | tr '\t' '\0' >pairs
-same pairs -0 && kv 100 dump >out 2>err && grep -q 'use -0' err
-ok $? "a dump that would not load back unchanged gives a warning"
+same pairs -0 && kv 100 dump >dump && clear_store && kv 100 load dump >out && kv 100 -0 dump | cmp pairs -
+ok $? "a dump whose values all end with a CR loads back unchanged"
+
+# doubtful CAUSE TEXT: the table is refused before any write. With --exact it is stored, and its
+# dump needs no option to be loaded again.
+doubtful()
+{
+	printf %b "$2" >doubtful && clear_store && exits 2 "$1.*--exact" kv 100 load doubtful &&
+		[ -z "$(kv 100 list)" ] && kv 100 load --exact doubtful >out && kv 100 dump >dump &&
+		clear_store && kv 100 load dump >out && kv 100 verify --exact doubtful >out
+}
+while IFS='|' read -r cause text; do
+	check "a table is refused unless it is exact: $cause" doubtful "$cause" "$text" </dev/null
+done <<'END'
+line 2 has a field in quotation marks|a\t1\n"b"\t2\n
+line 1 has a field in quotation marks|a\t"1, ""2"""\nb\t2\n
+line 1 ends with CR LF|a\t1\r\nb\t2\n
+line 3 has more than two columns|a\t1\n\nb\t2\tnote\n
+line 2 has a key that begins or ends with a blank|a\t1\nb \t2\n
+line 2 has a value that ends with a blank|a\t1\nb\t2 \n
+line 2 is not UTF-8|a\t1\nb\ts\0374\0337\n
+line 1 has no value, unlike the later lines|A title\t\na\t1\nb\t2\n
+line 1 looks like the header|Key\tValue\na\t1\n
+line 2 has no line end|a\t1\nb\t2
+END
+kv 100 put c '"3"' && kv 100 dump >dump && printf '"d"\t4\n' >>dump
+check "a dump does not vouch for lines that were added to it" exits 2 quotation kv 100 load dump
 
 : >empty
 kv 100 load empty >out 2>err && grep -q 'nothing in it' err && kv 100 verify empty >out 2>err && grep -q 'nothing in it' err
@@ -163,8 +192,5 @@ printf 'Package: a\nArchitecture: all\n \nPackage: b\nArchitecture: all\nText: x
 kv 100 -q load-dpkg packages | grep -q '^2 of 2' && kv 100 get b:all | grep -qx ' y'
 ok $? "load-dpkg splits packages at a line of blanks, but not inside a field"
 printf 'a\0b\t1\n' >table2
-kv 100 -q load table2 2>&1 | grep -q '1 keys have a NUL'
-ok $? "a key with a NUL gives a warning"
-printf 'Fruit\t\n' | cat - table | kv 100 -q load - 2>&1 | grep -q 'like a title'
-ok $? "a first line that looks like a title gives a warning"
+check "a key with a NUL is refused" exits 2 'a NUL in its key' kv 100 load table2
 done_testing

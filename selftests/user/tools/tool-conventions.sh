@@ -41,7 +41,7 @@ ok $? "genconf leaves no keys if it cannot write the file"
 
 # ---- a private key that was put into the cluster file by mistake
 public=$("$bin/pbftctl" pubkey keys/client-101.key)
-sed "s|$public|$(cat keys/client-101.key)|" cluster.conf >shown.conf
+sed "s|$public|$(head -c 44 keys/client-101.key)|" cluster.conf >shown.conf
 same='PublicKey of client 101 is the same as this private key'
 client_conf=shown.conf exits 2 "$same" kv 101 get a
 ok $? "pbft-kv notices its private key in the cluster file"
@@ -50,7 +50,7 @@ ok $? "pbft-bench notices its private key in the cluster file"
 exits 1 "$same" "$bin/pbftctl" setconf r shown.conf --key keys/client-101.key
 ok $? "pbftctl notices its private key in the cluster file"
 public=$("$bin/pbftctl" pubkey keys/replica-1.key)
-sed "s|$public|$(cat keys/replica-1.key)|" cluster.conf >shown.conf
+sed "s|$public|$(head -c 44 keys/replica-1.key)|" cluster.conf >shown.conf
 ! "$bin/pbftd" -u -c shown.conf -k keys/replica-1.key --db none --genesis >out 2>&1 &&
 	grep -q 'PublicKey of replica 1 is the same' out
 ok $? "pbftd notices its private key in the cluster file"

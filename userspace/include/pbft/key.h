@@ -19,10 +19,11 @@ int pbft_key_generate(uint8_t private_key[32]);
 int pbft_key_public(uint8_t public_key[32], const uint8_t private_key[32]);
 
 /*
- * Read a private key file: one line of base64, with optional '#' comments. Unless @lax is set,
- * a regular file is refused if its group may do more than read it, or if others may access it
- * (mode & 037), except on a read-only tmpfs, such as a container's secret. On failure @err, which
- * may be NULL, holds an error message that names the file. Return 0 or -errno.
+ * Read a private key file: one line of base64, with optional '#' comments. A file that is marked as
+ * a public key is refused. Unless @lax is set, a regular file is also refused if its group may do
+ * more than read it, or if others may access it (mode & 037), except on a read-only tmpfs, such as
+ * a container's secret. On failure @err, which may be NULL, holds an error message that names the
+ * file. Return 0 or -errno.
  */
 int pbft_key_load(const char *path, bool lax, uint8_t private_key[32],
 		  char *err, size_t errlen);
@@ -31,7 +32,7 @@ int pbft_key_read(int fd, const char *name, bool lax, uint8_t private_key[32],
 		  char *err, size_t errlen);
 
 void pbft_key_to_text(char text[PBFT_KEY_TEXT_LEN + 1], const uint8_t key[32]);
-/* Return false unless @text is the canonical base64 encoding of 32 bytes. */
+/* Return false unless @text is the canonical base64 of 32 bytes, which "#public-key" may follow. */
 bool pbft_key_from_text(uint8_t key[32], const char *text);
 
 #ifdef __cplusplus

@@ -31,6 +31,10 @@ enum colour {
 
 /* Print @text, padded to @width. It is coloured on a terminal, unless NO_COLOR is set. */
 void print_coloured(enum colour colour, int width, const char *text);
+/* Print any bytes to standard output as pbft_escape() does, except for the characters in @kept. */
+void print_escaped(const void *bytes, size_t len, const char *kept);
+/* Like print_escaped() on a terminal. A file or a pipe gets the exact bytes. */
+void print_stored(const void *bytes, size_t len, const char *kept);
 
 /* ---- json.c: these exit if memory runs out --------------------------------------- */
 
@@ -68,6 +72,15 @@ void report_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
  * cause is EPIPE.
  */
 bool output_complete(void);
+
+/* The permissions that a file must not have if it receives a private key, or stored data. */
+enum secrecy { OUTPUT_KEY = 0077, OUTPUT_DATA = 0007 };
+
+/*
+ * Call this before printing secrets. If standard output is a file with such permissions, leave only
+ * its owner's. Return false after reporting that this is not possible.
+ */
+bool protect_output(enum secrecy forbidden);
 
 /* ---- progress.c ----------------------------------------------------------------- */
 

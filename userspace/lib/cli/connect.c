@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <errno.h>
-#include <pbft/key.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "connect.h"
 
@@ -46,13 +46,38 @@ bool login_cluster(struct login *l, struct pbft_cluster **cluster)
 	return true;
 }
 
+int load_key_once(typeof(pbft_key_load) *load, const char *path, u8 key[32], char *err,
+		  size_t errlen)
+{
+	static struct { dev_t dev; ino_t ino; u8 key[32]; } piped[VALUES_MAX + 1];
+	static u32 count;
+	struct stat st;
+	int rc;
+
+	if (stat(path, &st) || S_ISREG(st.st_mode))
+		return load(path, false, key, err, errlen);
+	for (u32 i = 0; i < count; i++) {
+		if (piped[i].dev == st.st_dev && piped[i].ino == st.st_ino) {
+			memcpy(key, piped[i].key, sizeof(piped[i].key));
+			return 0;
+		}
+	}
+	rc = load(path, false, key, err, errlen);
+	if (!rc && count < ARRAY_SIZE(piped)) {
+		piped[count].dev = st.st_dev;
+		piped[count].ino = st.st_ino;
+		memcpy(piped[count++].key, key, sizeof(piped->key));
+	}
+	return rc;
+}
+
 bool login_key(struct login *l)
 {
 	l->key_file = pbft_find_client_key(l->key_file, l->cluster_file, "-k FILE", l->error,
 					   sizeof(l->error));
 	if (!l->key_file)
 		return false;
-	if (!pbft_key_load(l->key_file, false, l->key, l->error, sizeof(l->error)))
+	if (!load_key_once(pbft_key_load, l->key_file, l->key, l->error, sizeof(l->error)))
 		return true;
 	pbft_advise_on_file(l->key_file, l->error, sizeof(l->error));
 	return false;

@@ -4,6 +4,7 @@
 #define PBFT_LIB_CLI_CONNECT_H
 
 #include <pbft/client.h>
+#include <pbft/key.h>
 
 #include "default_paths.h"
 #include "options.h"
@@ -31,10 +32,17 @@ const char *parse_login_id(void *login, const char *text);
 "                       " PBFT_CONF_DIR "/cluster.conf, else " DEFAULT_DIRECTORY "/cluster.conf\n" \
 "  -i, --id ID          the client's id or name; default: that of the key\n" \
 "  -k, --key FILE       the client's private key; default: $PBFT_KEY, else\n" \
-"                       " PBFT_CONF_DIR "/client.key, else that beside the cluster file\n"
+"                       client.key beside the cluster file, or in " PBFT_CONF_DIR "\n"
 
 /* Set @l->id to that of the client @l->name. Return false with a message in @l->error. */
 bool login_by_name(struct login *l, const struct pbft_cluster *cluster);
+
+/*
+ * Read a private key with @load, such as pbft_key_load(). A pipe can be read only once, so its key
+ * is kept for later calls.
+ */
+int load_key_once(typeof(pbft_key_load) *load, const char *path, u8 key[32], char *err,
+		  size_t errlen);
 
 /* The three steps. Each returns false with a message in @l->error. */
 bool login_cluster(struct login *l, struct pbft_cluster **cluster);

@@ -8,11 +8,10 @@
 #include <unistd.h>
 
 #include "default_paths.h"
+#include "lib/util/escape.h"
 #include "lib/util/file.h"
 
 #define DIRECTORY_FILE	DEFAULT_DIRECTORY "/cluster.conf"
-
-static const char directory_file[] = DIRECTORY_FILE;
 
 /* If the file exists but is unreadable, the code that opens it reports the error. */
 static const char *existing(const char *path)
@@ -34,6 +33,7 @@ static const char *named_by(const char *variable, char *err, size_t errlen)
 	if (!access(path, F_OK))
 		return path;
 	snprintf(err, errlen, "the environment variable %s names %s: %s", variable, path, strerror(errno));
+	pbft_hide_keys(err);
 	return NULL;
 }
 
@@ -44,7 +44,7 @@ const char *pbft_directory_cluster(void)
 
 	if (stat(DEFAULT_DIRECTORY, &sb) || (sb.st_uid && sb.st_uid != geteuid()))
 		return NULL;
-	return existing(directory_file);
+	return existing(DIRECTORY_FILE);
 }
 
 const char *pbft_find_beside(char path[PATH_MAX], const char *file, const char *name)
@@ -54,12 +54,13 @@ const char *pbft_find_beside(char path[PATH_MAX], const char *file, const char *
 	if (!file)
 		return NULL;
 	snprintf(path, PATH_MAX, "%.*s%s", slash ? (int)(slash + 1 - file) : 0, file, name);
-	return access(path, F_OK) ? NULL : path;
+	/* A dangling link counts, so that a key that is missing is not replaced by another. */
+	return lstat(path, &(struct stat){ 0 }) ? NULL : path;
 }
 
 static const char *advice(void)
 {
-	if (existing(directory_file))
+	if (existing(DIRECTORY_FILE))
 		return DIRECTORY_FILE " belongs to another user, and is used only if you name it";
 	if (!access("cluster.conf", F_OK))
 		return "name the cluster.conf of this directory if you mean that";
@@ -83,14 +84,12 @@ const char *pbft_find_client_key(const char *given, const char *cluster_file, co
 				 char *err, size_t errlen)
 {
 	static char neighbour[PATH_MAX];
-	const char *beside, *path;
+	const char *path;
 
 	if (given || is_set("PBFT_KEY"))
 		return given ?: named_by("PBFT_KEY", err, errlen);
-	beside = pbft_find_beside(neighbour, cluster_file, "client.key");
-	if (beside && cluster_file == directory_file)
-		return beside;
-	path = existing(PBFT_CONF_DIR "/client.key") ?: beside;
+	path = pbft_find_beside(neighbour, cluster_file, "client.key") ?:
+	       existing(PBFT_CONF_DIR "/client.key");
 	if (!path)
 		snprintf(err, errlen, "no private key: %s was not given, PBFT_KEY is not set, and " PBFT_CONF_DIR "/client.key does not exist; \"pbftctl invite NAME --client\" makes a client's key",
 			 option);

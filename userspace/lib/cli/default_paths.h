@@ -21,8 +21,8 @@
  */
 const char *pbft_find_cluster(const char *given, const char *option, char *err, size_t errlen);
 /*
- * The same for a client's private key, with PBFT_KEY and client.key. The last place is beside
- * @cluster_file, which may be NULL. The file of DEFAULT_DIRECTORY prefers that key to the machine's.
+ * The same for a client's private key: @given, else PBFT_KEY, else client.key beside @cluster_file,
+ * which may be NULL, else that in PBFT_CONF_DIR.
  */
 const char *pbft_find_client_key(const char *given, const char *cluster_file, const char *option,
 				 char *err, size_t errlen);

@@ -4,6 +4,7 @@
 #include <pbft/mvcc.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/util/escape.h"
 #include "dump.h"
@@ -90,11 +91,12 @@ void dump_record(struct dump *d, const u8 *key, u32 klen, const u8 *value, u32 v
 		print_record_json(key, klen, value, vlen);
 		return;
 	}
-	fwrite(key, 1, klen, stdout);
+	if (value && d->format == DUMP_LINES)
+		doubts_add(&d->doubts, d->written, key, klen, value, vlen);
+	print_stored(key, klen, "");
 	if (value) {
 		putchar(d->format == DUMP_PAIRS ? '\0' : '\t');
-		fwrite(value, 1, vlen, stdout);
-		d->ending_with_cr += vlen && value[vlen - 1] == '\r';
+		print_stored(value, vlen, "\t");
 	}
 	putchar(d->format == DUMP_PAIRS ? '\0' : '\n');
 }
@@ -103,10 +105,8 @@ bool dump_end(struct dump *d)
 {
 	char hex[2 * sizeof(d->sum.sha256) + 1];
 
-	if (d->format == DUMP_LINES && d->written && d->written == d->ending_with_cr) {
-		report_error("every value ends with a CR, so the dump ends with an empty line, which keeps pbft-kv load from removing the CRs as line ends; use -0 to avoid that line");
-		putchar('\n');
-	}
+	if (doubts_end(&d->doubts) && !isatty(STDOUT_FILENO))
+		puts(EXACT_LINE);
 	if (d->incomplete) {
 		report_error("the output is incomplete: %llu keys are affected",
 			     (unsigned long long)d->incomplete);

@@ -3,7 +3,7 @@
 #ifndef PBFT_LIB_CLI_DUMP_H
 #define PBFT_LIB_CLI_DUMP_H
 
-#include <linux/types.h>
+#include "doubts.h"
 
 #define BACKUP_NAME	"pbft-kv backup"
 #define BACKUP_VERSION	1
@@ -28,7 +28,8 @@ void backup_sum_add(struct backup_sum *sum, const void *key, u32 klen, const voi
 
 struct dump {
 	enum dump_format format;
-	u64 written, ending_with_cr;
+	u64 written;
+	struct doubts doubts;
 	u64 incomplete;		/* keys that were not written completely */
 	struct backup_sum sum;
 };

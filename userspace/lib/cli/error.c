@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "lib/util/log_room.h"
 #include "options.h"
@@ -65,4 +67,19 @@ bool output_complete(void)
 	if (lost && lost != EPIPE)
 		report_error("standard output cannot be written: %s", strerror(lost));
 	return !lost;
+}
+
+bool protect_output(enum secrecy forbidden)
+{
+	struct stat st;
+
+	if (fstat(STDOUT_FILENO, &st) || !S_ISREG(st.st_mode) || !(st.st_mode & forbidden))
+		return true;
+	/* Some file systems ignore a new mode without an error. */
+	if (!fchmod(STDOUT_FILENO, st.st_mode & 0700) && !fstat(STDOUT_FILENO, &st) &&
+	    !(st.st_mode & forbidden))
+		return true;
+	report_error("standard output is a file to which others have access (mode %03o), and its mode cannot be changed: use a file of your own, or a pipe",
+		     st.st_mode & 0777);
+	return false;
 }

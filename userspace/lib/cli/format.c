@@ -5,6 +5,8 @@
 #include <unistd.h>
 
 #include "lib/util/clock.h"
+#include "lib/util/escape.h"
+#include "lib/util/text.h"
 #include "cli.h"
 
 struct unit {
@@ -73,4 +75,33 @@ void print_coloured(enum colour colour, int width, const char *text)
 		printf("\033[%dm%-*s\033[0m", colour, width, text);
 	else
 		printf("%-*s", width, text);
+}
+
+void print_escaped(const void *bytes, size_t len, const char *kept)
+{
+	const u8 *p = bytes;
+
+	for (size_t at = 0, n; at < len; at += n) {
+		char text[PBFT_ESCAPED_SIZE(4)];
+
+		n = 1;
+		if ((p[at] >= ' ' && p[at] <= '~') || memchr(kept, p[at], strlen(kept))) {
+			putchar_unlocked(p[at]);
+			continue;
+		}
+		pbft_text_char(p + at, len - at, &n);
+		fputs(pbft_escape(text, sizeof(text), p + at, n), stdout);
+	}
+}
+
+void print_stored(const void *bytes, size_t len, const char *kept)
+{
+	static int terminal = -1;
+
+	if (terminal < 0)
+		terminal = isatty(STDOUT_FILENO);
+	if (terminal)
+		print_escaped(bytes, len, kept);
+	else if (len)
+		fwrite(bytes, 1, len, stdout);
 }

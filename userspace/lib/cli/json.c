@@ -61,13 +61,35 @@ void put_bytes(struct json_object *o, const char *key, const void *bytes, size_t
 	free(hex);
 }
 
+/* json-c escapes only the controls below the space, but a terminal obeys others too. */
+static void print_text(FILE *f, const u8 *text, size_t len)
+{
+	size_t from = 0;
+
+	for (size_t at = 0, n; at < len; at += n) {
+		u32 c = text[at];
+
+		n = 1;
+		if (c <= '~')
+			continue;
+		c = pbft_text_char(text + at, len - at, &n);
+		if (pbft_is_printable(c, n))
+			continue;
+		fwrite(text + from, 1, at - from, f);
+		fprintf(f, "\\u%04x", c <= 0xffff ? c : 0xfffd);
+		from = at + n;
+	}
+	fwrite(text + from, 1, len - from, f);
+	fputc('\n', f);
+}
+
 static void print_to(FILE *f, struct json_object *o, int flags)
 {
 	const char *text = json_object_to_json_string_ext(o, flags | JSON_C_TO_STRING_NOSLASHESCAPE);
 
 	if (!text)
 		no_memory();
-	fprintf(f, "%s\n", text);
+	print_text(f, (const u8 *)text, strlen(text));
 	json_object_put(o);
 }
 
@@ -118,6 +140,7 @@ void print_error(const char *who, const char *fmt, va_list ap)
 		no_memory();
 	/* Escape the message, because file names, keys and results in it may contain any bytes. */
 	pbft_escape(line, PBFT_ESCAPED_SIZE(len), text, len);
+	pbft_hide_keys(line);
 	if (wants_json) {
 		o = json_object_new_object();
 		put_string(o, "program", who);

@@ -13,6 +13,7 @@
 #include <linux/pbft.h>
 
 #include "core/base/frag.h"
+#include "lib/crypto/key_file.h"
 #include "lib/crypto/crypto.h"
 #include "lib/ops/cluster_versions.h"
 #include "faults_text.h"
@@ -120,6 +121,10 @@ static int set_public_key(struct parser *p, const char *name, u8 *key, const cha
 {
 	static const u8 zero[32];
 
+	if (strstr(value, PBFT_PRIVATE_MARK))
+		return fail(p, p->line, -EINVAL,
+			    "%s is a private key: everybody who has this file knows it, so make a new one, and write what pbftctl pubkey prints",
+			    name);
 	if (!pbft_key_from_text(key, value))
 		return fail(p, p->line, -EINVAL, "%s is not the base64 of 32 bytes", name);
 	if (!memcmp(key, zero, sizeof(zero)))

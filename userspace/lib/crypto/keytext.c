@@ -16,9 +16,16 @@
 #include <unistd.h>
 
 #include "crypto.h"
+#include "key_file.h"
+#include "lib/util/escape.h"
 #include "lib/util/text.h"
 
 #define KEY_FILE_MAX	4096	/* bytes; enough for a key and comments */
+
+/* The checks of a private key file. */
+#define NOT_PUBLIC	1	/* others have no access, and its group can at most read it */
+#define NOT_SHARED	2	/* its group cannot read it */
+#define MARKED		4	/* it has PBFT_PRIVATE_MARK */
 
 /* Without branching, return all ones if lo <= v <= hi, else 0. The values must be below 2^15. */
 static int in_range(int v, int lo, int hi)
@@ -67,6 +74,13 @@ void pbft_key_to_text(char text[PBFT_KEY_TEXT_LEN + 1], const u8 key[32])
 	*text = '\0';
 }
 
+char *pbft_key_file_text(char text[PBFT_KEY_FILE_LEN + 1], const u8 private_key[32])
+{
+	pbft_key_to_text(text, private_key);
+	strcpy(text + PBFT_KEY_TEXT_LEN, PBFT_PRIVATE_MARK "\n");
+	return text;
+}
+
 bool pbft_key_from_text(u8 key[32], const char *text)
 {
 	u32 v = 0;
@@ -74,8 +88,9 @@ bool pbft_key_from_text(u8 key[32], const char *text)
 
 	if (!key || !text)
 		return false;
-	if (strnlen(text, PBFT_KEY_TEXT_LEN + 1) != PBFT_KEY_TEXT_LEN ||
-	    text[PBFT_KEY_TEXT_LEN - 1] != '=')
+	if (strnlen(text, PBFT_KEY_TEXT_LEN) != PBFT_KEY_TEXT_LEN ||
+	    text[PBFT_KEY_TEXT_LEN - 1] != '=' ||
+	    (text[PBFT_KEY_TEXT_LEN] && strcmp(text + PBFT_KEY_TEXT_LEN, PBFT_PUBLIC_MARK)))
 		return false;
 	for (i = 0; i < PBFT_KEY_TEXT_LEN; i++) {
 		s = i < PBFT_KEY_TEXT_LEN - 1 ? char_sextet(text[i]) : 0;
@@ -112,11 +127,14 @@ static char *strip(char *line)
  * Parse the text of a key file, in which the key must be the only line besides comments and blank
  * lines. Return NULL, or an error message.
  */
-static const char *parse_file(char *text, u8 key[32])
+static const char *parse_file(char *text, u32 checks, u8 key[32])
 {
+	const bool marked = strstr(text, "=" PBFT_PRIVATE_MARK);
 	char *line, *rest = text;
 	bool found = false;
 
+	if (strstr(text, "=" PBFT_PUBLIC_MARK))
+		return "holds a public key, which pbftctl pubkey has written; where a public key will do, give its text, as in $(cat FILE)";
 	while ((line = strsep(&rest, "\n"))) {
 		line = strip(line);
 		if (!*line)
@@ -129,6 +147,8 @@ static const char *parse_file(char *text, u8 key[32])
 			return "does not hold the base64 of 32 bytes";
 		found = true;
 	}
+	if (found && !marked && checks & MARKED)
+		return "does not say that its key is private, and a public key looks the same: for a private key give $(pbftctl pubkey --sign FILE), and for a public one $(cat FILE)";
 	return found ? NULL : "holds no key";
 }
 
@@ -154,9 +174,10 @@ static ssize_t read_all(int fd, u8 *buf, size_t cap)
  * Decode @key from the contents of a key file, and erase and free @text, which must come from
  * malloc(). Return NULL, or an error message.
  */
-static const char *decode(u8 *text, size_t len, u8 key[32])
+static const char *decode(u8 *text, size_t len, u32 checks, u8 key[32])
 {
-	const char *wrong = pbft_text_plain((char *)text, len) ?: parse_file((char *)text, key);
+	const char *wrong = pbft_text_plain((char *)text, len) ?:
+			    parse_file((char *)text, checks, key);
 
 	explicit_bzero(text, len);
 	free(text);
@@ -171,6 +192,12 @@ static bool is_mounted_secret(int fd)
 	return !fstatfs(fd, &fs) && fs.f_type == TMPFS_MAGIC && fs.f_flags & ST_RDONLY;
 }
 
+static bool is_exposed(int fd, mode_t mode, u32 checks)
+{
+	return S_ISREG(mode) && ((checks & NOT_SHARED && mode & 0040) ||
+				 (checks & NOT_PUBLIC && mode & 0037 && !is_mounted_secret(fd)));
+}
+
 static int refuse_mode(const char *path, mode_t mode, char *errbuf, size_t errlen)
 {
 	snprintf(errbuf, errlen, "%s: others may read this private key (mode %03o): chmod 600 it%s", path,
@@ -179,7 +206,7 @@ static int refuse_mode(const char *path, mode_t mode, char *errbuf, size_t errle
 	return -EACCES;
 }
 
-static int load_fd(int fd, const char *path, bool lax, u8 key[32],
+static int load_fd(int fd, const char *path, u32 checks, u8 key[32],
 		   char *errbuf, size_t errlen)
 {
 	const char *wrong;
@@ -189,8 +216,6 @@ static int load_fd(int fd, const char *path, bool lax, u8 key[32],
 
 	if (fd < 0 || fstat(fd, &st))
 		return -errno;
-	if (!lax && S_ISREG(st.st_mode) && (st.st_mode & 0037) && !is_mounted_secret(fd))
-		return refuse_mode(path, st.st_mode, errbuf, errlen);
 	text = calloc(1, KEY_FILE_MAX + 1);
 	if (!text)
 		return -ENOMEM;
@@ -202,17 +227,20 @@ static int load_fd(int fd, const char *path, bool lax, u8 key[32],
 			return len;
 		wrong = "is too long for a private key file";
 	} else {
-		wrong = decode(text, len, key);
+		wrong = decode(text, len, checks, key);
 	}
-	if (!wrong)
+	if (!wrong && !is_exposed(fd, st.st_mode, checks))
 		return 0;
 	explicit_bzero(key, 32);
+	/* The contents come first, because the advice on the mode is wrong for another kind of file. */
+	if (!wrong)
+		return refuse_mode(path, st.st_mode, errbuf, errlen);
 	snprintf(errbuf, errlen, "%s: the private key file %s", path, wrong);
 	return -EINVAL;
 }
 
 /* Read a private key from @fd. If @fd is negative, report the reason that errno holds. */
-static int load(int fd, const char *name, bool lax, u8 private_key[32],
+static int load(int fd, const char *name, u32 checks, u8 private_key[32],
 		char *errbuf, size_t errlen)
 {
 	u8 public_key[32];
@@ -226,7 +254,7 @@ static int load(int fd, const char *name, bool lax, u8 private_key[32],
 		errlen = sizeof(ignored);
 	}
 	*errbuf = '\0';
-	ret = load_fd(fd, name, lax, private_key, errbuf, errlen);
+	ret = load_fd(fd, name, checks, private_key, errbuf, errlen);
 	/*
 	 * Check now that libcrypto supports X25519, because a later failure would be misreported as
 	 * an invalid key or a lack of memory.
@@ -239,6 +267,8 @@ static int load(int fd, const char *name, bool lax, u8 private_key[32],
 	if (ret && !*errbuf)
 		snprintf(errbuf, errlen, "%s: cannot read the private key: %s",
 			 name, strerror(-ret));
+	if (ret == -ENOENT && pbft_hide_keys(errbuf))
+		snprintf(errbuf, errlen, "a key was given in place of the name of a private key file");
 	return ret;
 }
 
@@ -247,29 +277,36 @@ int pbft_key_read(int fd, const char *name, bool lax, u8 private_key[32],
 {
 	if (fd < 0)
 		errno = EBADF;
-	return load(fd, name, lax, private_key, errbuf, errlen);
+	return load(fd, name, lax ? 0 : NOT_PUBLIC, private_key, errbuf, errlen);
 }
 
-int pbft_key_load(const char *path, bool lax, u8 private_key[32],
-		  char *errbuf, size_t errlen)
+static int load_path(const char *path, u32 checks, u8 private_key[32], char *errbuf, size_t errlen)
 {
 	int fd, ret;
 
 	if (!path)
 		return -EINVAL;
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-	ret = load(fd, path, lax, private_key, errbuf, errlen);
+	ret = load(fd, path, checks, private_key, errbuf, errlen);
 	if (fd >= 0)
 		close(fd);
 	return ret;
 }
 
+int pbft_key_load(const char *path, bool lax, u8 private_key[32], char *errbuf, size_t errlen)
+{
+	return load_path(path, lax ? 0 : NOT_PUBLIC, private_key, errbuf, errlen);
+}
+
 int pbft_key_load_unshared(const char *path, bool lax, u8 private_key[32], char *errbuf,
 			   size_t errlen)
 {
-	struct stat st;
+	return load_path(path, lax ? 0 : NOT_PUBLIC | NOT_SHARED, private_key, errbuf, errlen);
+}
 
-	if (lax || stat(path, &st) || !S_ISREG(st.st_mode) || !(st.st_mode & 0040))
-		return pbft_key_load(path, lax, private_key, errbuf, errlen);
-	return refuse_mode(path, st.st_mode, errbuf, errlen);
+int pbft_key_load_marked(const char *path, bool lax, u8 private_key[32], char *errbuf,
+			 size_t errlen)
+{
+	return load_path(path, MARKED | (lax ? 0 : NOT_PUBLIC | NOT_SHARED), private_key, errbuf,
+			 errlen);
 }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <ctype.h>
+#include <pbft/key.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "escape.h"
 #include "text.h"
 
-/* Is the code point @c, whose UTF-8 encoding has @len bytes, safe to print? */
-static bool is_printable(u32 c, size_t len)
+bool pbft_is_printable(u32 c, size_t len)
 {
 	if (len == 1)
 		return c >= ' ' && c <= '~';
@@ -32,7 +32,7 @@ char *pbft_escape(char *out, size_t size, const void *bytes, size_t len)
 	for (at = 0; at < len; at += n) {
 		const u32 c = pbft_text_char(p + at, len - at, &n);
 
-		if (is_printable(c, n)) {
+		if (pbft_is_printable(c, n)) {
 			memcpy(piece, p + at, n);
 			width = n;
 		} else {
@@ -46,6 +46,25 @@ char *pbft_escape(char *out, size_t size, const void *bytes, size_t len)
 	}
 	snprintf(out + used, size - used, "%s", at < len ? "..." : "");
 	return out;
+}
+
+bool pbft_hide_keys(char *text)
+{
+	bool any = false;
+	size_t run = 0;
+
+	for (char *at = text; *at; at++) {
+		/* A key before a slash is the public one in the namespace of an open client. */
+		if (*at == '=' && at[1] != '/' && run >= PBFT_KEY_TEXT_LEN - 1) {
+			const char *rest = at + 1;
+
+			at = stpcpy(at + 1 - PBFT_KEY_TEXT_LEN, "[a key]") - 1;
+			memmove(at + 1, rest, strlen(rest) + 1);
+			any = true;
+		}
+		run = isalnum((u8)*at) || *at == '+' || *at == '/' ? run + 1 : 0;
+	}
+	return any;
 }
 
 const char *pbft_show_bytes(char text[PBFT_SHOWN], const void *data, size_t len, size_t from)

@@ -3,7 +3,12 @@
 #ifndef PBFT_LIB_UTIL_ESCAPE_H
 #define PBFT_LIB_UTIL_ESCAPE_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+
+/* Is the code point @c, whose UTF-8 encoding has @len bytes, safe to print? */
+bool pbft_is_printable(uint32_t c, size_t len);
 
 /* Enough for the escaped form of any @len bytes, with its NUL. */
 #define PBFT_ESCAPED_SIZE(len)	(4 * (size_t)(len) + 4)
@@ -20,6 +25,12 @@ char *pbft_escape(char *out, size_t size, const void *bytes, size_t len);
  * the end of the caller's enclosing block.
  */
 #define pbft_escaped(bytes, len)	pbft_escape((char[1028]) { 0 }, 1028, bytes, len)
+
+/*
+ * Replace each key in the message @text by "[a key]", because it may be a private one that was
+ * given by mistake. Return whether there was any.
+ */
+bool pbft_hide_keys(char *text);
 
 #define PBFT_SHOWN	112
 

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/crypto/key_file.h"
 #include "lib/netlink/control_socket.h"
 #include "lib/config/resolve.h"
 #include "lib/crypto/crypto.h"
@@ -378,11 +379,10 @@ struct pbft_cert *pbft_stored_cert(const char *dir, struct pbft_cert_id cert_id)
 
 int pbft_node_save_key(struct pbft_node_config *p, const char *name, const u8 key[32])
 {
-	char text[PBFT_KEY_TEXT_LEN + 1];
+	char text[PBFT_KEY_FILE_LEN + 1];
 	int rc;
 
-	pbft_key_to_text(text, key);
-	rc = put(p, in_dir(p->dir, name).s, text, PBFT_KEY_TEXT_LEN);
+	rc = put(p, in_dir(p->dir, name).s, pbft_key_file_text(text, key), PBFT_KEY_FILE_LEN);
 	explicit_bzero(text, sizeof(text));
 	return rc;
 }
@@ -413,12 +413,12 @@ static int overwrite(int fd, const u8 *key)
 
 	if (fstat(fd, &sb))
 		return -errno;
-	len = max_t(ssize_t, sb.st_size, PBFT_KEY_TEXT_LEN + 1);
-	text = malloc(len);
+	len = max_t(ssize_t, sb.st_size, PBFT_KEY_FILE_LEN);
+	text = malloc(len + 1);
 	if (!text)
 		return -ENOMEM;
-	pbft_key_to_text(text, key);
-	memset(text + PBFT_KEY_TEXT_LEN, '\n', len - PBFT_KEY_TEXT_LEN);
+	pbft_key_file_text(text, key);
+	memset(text + PBFT_KEY_FILE_LEN, '\n', len - PBFT_KEY_FILE_LEN);
 	n = pwrite(fd, text, len, 0);
 	rc = n < 0 || fsync(fd) ? -errno : n < len ? -ENOSPC : 0;
 	explicit_bzero(text, len);

@@ -90,13 +90,44 @@ def page_keys(records: list[tuple[bytes, bytes]]) -> int:
     return max(1, min(_PAGE_MAX, _PAGE_BYTES * len(records) // max(size, 1)))
 
 
-def page(prefix: Data, after: Data, keys: int = 0) -> Plan[_kv.Page]:
-    """With `keys`, the page is an mvcc range. That is not limited to one reply in a round trip."""
-    def request() -> mvcc.Get:
-        start, end = _structs.bounds(prefix, None, True)
-        if to_bytes(after):
-            start = max(start, to_bytes(after) + b"\0")
-        return mvcc.Get(start, end, limit=keys or _PAGE)
-    return Plan(None if keys else lambda: _kv.page(prefix, after), request,
-                lambda result: ([(record.key, record.value) for record in result], result.more),
-                flags=_structs.NO_COUNT | _structs.PAGED)
+class Listing:
+    """The progress of list(). A client passes the result of each page() to accept().
+
+    The first page is a plain LIST, which any service has. If the service is mvcc and there are more
+    pages, the listing begins again with ranges, which are all read at the revision of the first.
+    """
+
+    def __init__(self, prefix: Data, after: Data) -> None:
+        self.more = True
+        self._prefix, self._after = prefix, after
+        self._is_first = True
+        self._keys = 0                  # of the next range; 0: the pages are plain
+        self._revision = 0
+
+    def page(self) -> Plan[_kv.Page]:
+        return Plan(None if self._keys else lambda: _kv.page(self._prefix, self._after),
+                    self._request, self._meaning, flags=_structs.NO_COUNT | _structs.PAGED)
+
+    def _request(self) -> mvcc.Get:
+        start, end = _structs.bounds(self._prefix, None, True)
+        if to_bytes(self._after):
+            start = max(start, to_bytes(self._after) + b"\0")
+        return mvcc.Get(start, end, revision=self._revision, limit=self._keys or _PAGE)
+
+    def _meaning(self, result: mvcc.Result) -> _kv.Page:
+        self._revision = self._revision or result.revision
+        return [(record.key, record.value) for record in result], result.more
+
+    def accept(self, page: _kv.Page, owner: Coordinator,
+               timeout: Optional[float]) -> Steps[list[tuple[bytes, bytes]]]:
+        """Return those records of the page that belong to the listing."""
+        records, self.more = page
+        is_first, self._is_first = self._is_first, False
+        if self._revision:
+            self._keys = page_keys(records)
+        elif is_first and self.more and (yield from runs_mvcc(owner, timeout)):
+            self._keys = page_keys(records)
+            return []
+        if records:
+            self._after = records[-1][0]
+        return records

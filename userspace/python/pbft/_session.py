@@ -75,8 +75,8 @@ def refuse_address(cluster: object) -> None:
             "The address of pbft-etcd is for etcd's client libraries")
 
 
-def find(what: str, given: Optional[Path], variable: str, path: str) -> str:
-    """Return the path of a file: given, else the environment variable, else the default path."""
+def find(what: str, given: Optional[Path], variable: str, *paths: str) -> str:
+    """Return a file's path: given, else the environment variable, else the first that exists."""
     if given is not None:
         return os.fspath(given)
     named = os.environ.get(variable)
@@ -84,10 +84,11 @@ def find(what: str, given: Optional[Path], variable: str, path: str) -> str:
         if not os.path.exists(named):
             raise ConfigurationError(f"{variable} names {named}, which does not exist")
         return named
-    if not os.path.lexists(path):
-        raise ConfigurationError(f"no {what}: none is given, {variable} is not set, and {path} "
-                                 "does not exist")
-    return path
+    for path in paths:
+        if os.path.lexists(path):
+            return path
+    raise ConfigurationError(f"no {what}: none is given, {variable} is not set, and {paths[-1]} "
+                             "does not exist")
 
 
 class Session:
@@ -106,7 +107,9 @@ class Session:
         self._done = DONE(self._finished)       # keep a reference; libpbft has only its address
         refuse_address(cluster)
         cluster = find("cluster file", cluster, "PBFT_CLUSTER", "/etc/pbft/cluster.conf")
-        key = find("private key", key, "PBFT_KEY", "/etc/pbft/client.key")
+        key = find("private key", key, "PBFT_KEY",
+                   os.path.join(os.path.dirname(os.fsdecode(cluster)), "client.key"),
+                   "/etc/pbft/client.key")
         why = ctypes.create_string_buffer(_WHY)
         if self._lib.pbft_cluster_open(ctypes.byref(self._cluster), os.fsencode(cluster),
                                        why, _WHY):

@@ -143,16 +143,11 @@ class AsyncClient:
     async def list(self, prefix: Data = b"",
                    after: Data = b"") -> AsyncIterator[tuple[bytes, bytes]]:
         """Iterate over keys and values with `async for`: see Client.list."""
-        more, keys, ranged = True, 0, None
-        while more:
-            records, more = await self._either(_fallback.page(prefix, after, keys))
-            if more and ranged is None:
-                ranged = await self._drive(lambda owner: _fallback.runs_mvcc(owner, self.timeout))
-            keys = _fallback.page_keys(records) if ranged else 0
-            for record in records:
-                yield record
-            if records:
-                after = records[-1][0]
+        listing = _fallback.Listing(prefix, after)
+        while listing.more:
+            page = await self._either(listing.page())
+            for entry in await self._drive(lambda owner: listing.accept(page, owner, self.timeout)):
+                yield entry
 
     # ---- the service mvcc
 

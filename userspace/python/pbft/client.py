@@ -26,8 +26,8 @@ class Client:
     """A client of a cluster, whose methods block.
 
     Without arguments it finds the cluster file and its private key as the tools do: PBFT_CLUSTER
-    and PBFT_KEY name them, else they are /etc/pbft/cluster.conf and /etc/pbft/client.key. An
-    operation times out after `timeout` seconds, or never if that is None.
+    and PBFT_KEY name them, else they are /etc/pbft/cluster.conf, and client.key beside the cluster
+    file or in /etc/pbft. An operation times out after `timeout` seconds, or never if that is None.
 
     Any number of threads may share it. Up to 128 clients may use one key at a time.
     A signal handler may use it too, or raise an exception, which ends the interrupted call.
@@ -127,17 +127,13 @@ class Client:
     def list(self, prefix: Data = b"", after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
         """Iterate in key order over the records with this key prefix and a key above `after`.
 
-        Records are fetched page by page, so concurrent writes may or may not be included.
+        With the service mvcc they are all of one revision, and Compacted is raised if the
+        iteration outlives that. Other services have no history, so they may show later writes.
         """
-        more, keys, ranged = True, 0, None
-        while more:
-            records, more = self._either(_fallback.page(prefix, after, keys))
-            if more and ranged is None:
-                ranged = self._drive(lambda owner: _fallback.runs_mvcc(owner, self.timeout))
-            keys = _fallback.page_keys(records) if ranged else 0
-            yield from records
-            if records:
-                after = records[-1][0]
+        listing = _fallback.Listing(prefix, after)
+        while listing.more:
+            page = self._either(listing.page())
+            yield from self._drive(lambda owner: listing.accept(page, owner, self.timeout))
 
     # ---- the service mvcc
 

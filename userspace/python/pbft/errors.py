@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 """The exceptions of clients. Invalid arguments raise ValueError or TypeError."""
+import re
 
 
 class Error(Exception):
@@ -8,6 +9,10 @@ class Error(Exception):
 
 class ConfigurationError(Error):
     """The library, the cluster file or the key is missing or invalid. The message says which."""
+
+    def __init__(self, message: str = "") -> None:
+        # A private key may have been given in place of a path.
+        super().__init__(re.sub(r"[A-Za-z0-9+/]{43}=", "[a key]", message))
 
 
 class Timeout(Error, TimeoutError):

@@ -13,7 +13,7 @@ static const char help[] =
 "      --keys DIR          read the private keys from DIR/client-ID.key\n"
 "      --clients A[-B]     range of client ids; all must be in the cluster file\n"
 "  -k, --key FILE          run one client with this private key; default: $PBFT_KEY,\n"
-"                          else " PBFT_CONF_DIR "/client.key, else that beside the cluster file\n"
+"                          else client.key beside the cluster file, or in " PBFT_CONF_DIR "\n"
 "  -i, --id ID             the client id; default: the id that matches the key\n"
 "  -w, --workload W        A/B: requests of A and replies of B bytes (default 0/0);\n"
 "                          put, get, mix: the key-value service\n"

@@ -55,7 +55,7 @@ static bool open_acked(struct tool *t, struct load *l)
 		return true;
 	if (!records_may_append(t->acked, t->nul, &cut))
 		return false;
-	l->acked_fd = open(t->acked, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+	l->acked_fd = open(t->acked, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 	/* Terminate the file's last line first, if an editor has left it unterminated. */
 	if (l->acked_fd >= 0 && (!cut || write(l->acked_fd, t->nul ? "" : "\n", 1) == 1))
 		return true;

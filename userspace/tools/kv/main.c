@@ -35,13 +35,13 @@ static const struct command commands[] = {
 	{ "list", 0, 1, cmd_list, "[PREFIX]", "print the keys, in order", "", false },
 	{ "dump", 0, 1, cmd_dump, "[PREFIX]", "print records as input for load", "", false },
 	{ "load", 1, 1, cmd_load, "FILE|-",
-	  "store a dump, or lines of KEY tab VALUE; with -0 KEY NUL VALUE NUL", "", false },
+	  "store a dump, or lines of KEY tab VALUE; with -0 KEY NUL VALUE NUL", "X", false },
 	{ "verify", 1, 1, cmd_verify, "FILE|-",
-	  "compare the stored records with those in FILE", "", false },
+	  "compare the stored records with those in FILE", "X", false },
 	{ "load-dpkg", 0, 1, cmd_load_dpkg, "[FILE]",
-	  "store every package of a dpkg status file, as package:arch", "", false },
+	  "store every package of a dpkg status file, as package:arch", "X", false },
 	{ "verify-dpkg", 0, 1, cmd_verify_dpkg, "[FILE]",
-	  "compare the stored packages with a dpkg status file", "", false },
+	  "compare the stored packages with a dpkg status file", "X", false },
 	{ "call", 1, 1, cmd_call, "TEXT",
 	  "send TEXT to a service of your own, and print the result", "", false },
 	{ "follow", 0, 1, cmd_follow, "[AFTER]",
@@ -80,6 +80,8 @@ LOGIN_HELP
 "  -0, --null           records and keys end with NUL instead of newline\n"
 "      --backup         dump: use a binary-safe format with a checksum;\n"
 "                       load, verify: accept only that format\n"
+"      --exact          load, verify: quotation marks, blanks, tabs and the like\n"
+"                       in the lines are part of the data\n"
 "      --acked FILE     load: append every acknowledged key to FILE;\n"
 "                       verify: check only the keys in FILE\n"
 "      --logged         put: return once the operation is committed, without\n"
@@ -224,7 +226,7 @@ static bool open_client(struct tool *t, const struct command *cmd, bool unregist
 static bool goes_with_open(const struct command *cmd, const struct tool *t,
 			   const struct command_line *cl)
 {
-	if (cmd->registered || given_except(cl, "F"))
+	if (cmd->registered || given_except(cl, "FX"))
 		report_error("the command %s, as given, is for registered clients, not for --open", cmd->name);
 	else if (t->login.id || t->login.name || t->logged || cmd->run == cmd_status)
 		report_error("--id, --logged and the command status are for registered clients, not for --open");
@@ -258,6 +260,20 @@ static void read_kv_options(struct command_line *cl, int argc, char **argv)
 	read_options(cl, argc, argv, ANY);
 }
 
+/* As with flock(1), all words from the first of the program that is to run are that program's. */
+static void read_options_before_program(struct command_line *cl, int own_args)
+{
+	char *own[2];
+	int n;
+
+	for (n = 0; n < own_args && cl->n_args && strcmp(cl->args[-1], "--"); n++) {
+		own[n] = cl->args[0];
+		read_kv_options(cl, cl->n_args, cl->args);
+	}
+	cl->args = memcpy(cl->args - n, own, n * sizeof(*own));
+	cl->n_args += n;
+}
+
 /* Parse the options before the command, after it and, if it allows them, among its arguments. */
 static const struct command *read_command(struct command_line *cl, int argc, char **argv)
 {
@@ -270,10 +286,25 @@ static const struct command *read_command(struct command_line *cl, int argc, cha
 		bad_usage("no command");
 	read_kv_options(cl, argc, argv);
 	cmd = find_command(argv[0]);
-	cl->in_order = false;
-	if (has_late_options(cmd, cl->n_args, cl->args))
+	cl->in_order = cmd->max == ANY;
+	if (cl->in_order)
+		read_options_before_program(cl, cmd->min);
+	else if (has_late_options(cmd, cl->n_args, cl->args))
 		read_kv_options(cl, argc, argv);
 	return cmd;
+}
+
+static bool prints_data(const struct command *cmd, char **args)
+{
+	static typeof(cmd->run) const printing[] = {
+		cmd_get, cmd_list, cmd_dump, cmd_call, cmd_follow, cmd_range, cmd_watch, cmd_txn,
+		cmd_leader,
+	};
+
+	for (u32 i = 0; i < ARRAY_SIZE(printing); i++)
+		if (cmd->run == printing[i])
+			return true;
+	return cmd->run == cmd_lease && !strcmp(args[0], "show");
 }
 
 static int run(int argc, char **argv)
@@ -286,6 +317,7 @@ static int run(int argc, char **argv)
 		{ "timeout", 't', .number = &t.timeout, .range = SECONDS(0, TIME_LIMIT), .claims = 1 },
 		{ "null", '0', .flag = &t.nul },
 		{ "backup", .flag = &t.backup },
+		{ "exact", .flag = &t.exact, .tag = 'X' },
 		{ "acked", .value = &t.acked },
 		{ "logged", .flag = &t.logged, .claims = 1 },
 		{ "file", .value = &t.file, .tag = 'F' },
@@ -307,6 +339,8 @@ static int run(int argc, char **argv)
 
 	if (!check_usage(cmd, &t, &cl) || (unregistered && !goes_with_open(cmd, &t, &cl)))
 		return EXIT_USAGE;
+	if (prints_data(cmd, cl.args) && !protect_output(OUTPUT_DATA))
+		return EXIT_OUTPUT;
 	if (open_client(&t, cmd, unregistered))
 		ret = cmd->run(&t, cl.n_args, cl.args);
 	else

@@ -105,19 +105,8 @@ bool take_argument(const char *what, const char *text, typeof(parse_lease) *pars
 
 void print_field(struct pbft_slice s)
 {
-	enum { PIECE = 4096, CHAR_MAX_LEN = 4 };
-	char text[PBFT_ESCAPED_SIZE(PIECE + CHAR_MAX_LEN)];
-	const u8 *p = s.data;
-
 	putchar('\t');
-	for (size_t at = 0, len; at < s.len; at += len) {
-		len = min_t(size_t, s.len - at, PIECE);
-		/* Extend the piece so that it does not end inside a UTF-8 character. */
-		while (at + len < s.len && len < PIECE + CHAR_MAX_LEN - 1 &&
-		       (p[at + len] & 0xc0) == 0x80)
-			len++;
-		fputs(pbft_escape(text, sizeof(text), p + at, len), stdout);
-	}
+	print_escaped(s.data, s.len, "");
 }
 
 struct json_object *kv_json(const struct pbft_mvcc_kv *kv)
@@ -287,17 +276,14 @@ static void dump_pair(void *dump, const struct pbft_mvcc_kv *kv)
 	dump_record(dump, kv->key.data, kv->key.len, kv->value.data, kv->value.len);
 }
 
-int mvcc_dump(struct tool *t, struct dump *dump, const char *prefix, struct pbft_slice after,
-	      bool values)
+int mvcc_dump(struct tool *t, struct dump *dump, const char *prefix, bool values)
 {
 	struct pbft_mvcc_request rq = {
 		.type = PBFT_MVCC_RANGE, .flags = values ? 0 : PBFT_MVCC_KEYS_ONLY,
 	};
-	u8 end[PBFT_MVCC_LONG_KEY_MAX + 1], start[PBFT_KV_KEY_MAX + 1] = { 0 };
+	u8 end[PBFT_MVCC_LONG_KEY_MAX + 1];
 
 	pbft_mvcc_long_prefix(pbft_slice_of(prefix), &rq.key, &rq.end, end);
-	if (after.len)
-		rq.key = (struct pbft_slice){ memcpy(start, after.data, after.len), after.len + 1 };
 	return visit_range(t, rq, values ? dump_pair : dump_key, dump);
 }
 

@@ -45,8 +45,7 @@ int mvcc_put(struct tool *t, struct pbft_slice key, struct pbft_slice value);
 int mvcc_get(struct tool *t, const char *key);
 int mvcc_cas(struct tool *t, const char *key, const char *old, const char *value);
 int mvcc_del(struct tool *t, char *key);
-/* Dump the keys that begin with @prefix and sort after @after, all as of the same revision. */
-int mvcc_dump(struct tool *t, struct dump *dump, const char *prefix, struct pbft_slice after,
-	      bool values);
+/* Dump the keys that begin with @prefix, all as of the same revision. */
+int mvcc_dump(struct tool *t, struct dump *dump, const char *prefix, bool values);
 
 #endif /* PBFT_TOOLS_KV_MVCC_H */

@@ -8,6 +8,8 @@
 #include "lib/util/escape.h"
 #include "mvcc.h"
 
+#define ADVICE	"; correct the file, or add --exact if these bytes are meant"
+
 static u8 line[RECORDS_LINE_MAX];
 
 u8 *records_line_to(struct records *r, u8 *buf, size_t size, size_t *len)
@@ -68,6 +70,15 @@ static bool empty(const u8 *p, size_t len)
 	return i == len && (!len || *p == '\t' || !memchr(p, '\t', len));
 }
 
+/* Dumps may have been joined, so this line can be anywhere. It counts only after the last record. */
+static bool skip_exact_line(struct records *r, size_t len)
+{
+	if (len != strlen(EXACT_LINE) || memcmp(line, EXACT_LINE, len))
+		return false;
+	r->pass.exact = r->pass.done;
+	return true;
+}
+
 static enum next parse_line(struct records *r, struct record *out)
 {
 	const u8 *tab;
@@ -76,7 +87,7 @@ static enum next parse_line(struct records *r, struct record *out)
 	do {
 		if (!records_line(r, &len))
 			return NEXT_END;
-	} while (len <= sizeof(line) && empty(line, len));
+	} while (len <= sizeof(line) && (empty(line, len) || skip_exact_line(r, len)));
 	tab = memchr(line, '\t', min(len, sizeof(line)));
 	if (tab)
 		return records_found(r, out, line, tab - line, tab + 1, line + len - tab - 1);
@@ -143,72 +154,23 @@ bool records_rewind(struct records *r)
 
 /* ---- checking a whole file ------------------------------------------ */
 
-static bool quoted(const u8 *s, u32 len)
+static bool has_one_reading(const struct records *r, struct doubts *d)
 {
-	return len > 1 && *s == '"' && s[len - 1] == '"';
-}
-
-static bool has_blank_end(const u8 *s, u32 len, bool or_beginning)
-{
-	const u8 *p = s;
-	u32 left = len;
-
-	return pbft_text_trim(&p, &left) && (or_beginning || !left || p + left != s + len);
-}
-
-/*
- * Counts the records that deserve a warning. Keys and values are stored exactly as the file has
- * them, which may be unintended if, for example, they are in quotes.
- */
-struct warnings {
-	unsigned long long quotes, blank_keys, blank_values, foreign, nuls, bare, tabs;
-	bool first_bare;
-};
-
-static void count_warnings(struct warnings *d, const struct record *v, bool first)
-{
-	d->quotes += quoted(v->key, v->klen) && (!v->vlen || quoted(v->value, v->vlen));
-	d->blank_keys += has_blank_end(v->key, v->klen, true);
-	d->blank_values += has_blank_end(v->value, v->vlen, false);
-	d->nuls += !!memchr(v->key, '\0', v->klen);
-	d->tabs += !!memchr(v->value, '\t', v->vlen);
-	d->bare += !v->vlen;
-	d->first_bare |= first && !v->vlen;
-	d->foreign += !pbft_text_is_utf8(v->key, v->klen, false) ||
-		      !pbft_text_is_utf8(v->value, v->vlen, false);
-}
-
-static void report_warnings(const struct records *r, const struct warnings *d)
-{
-	const char *path = r->in.path;
-
-	if (d->quotes == r->count)
-		report_error("%s: all keys and values are in quotation marks, which are kept as part of the data", path);
-	if (d->blank_keys)
-		report_error("%s: %llu keys begin or end with a blank, which is kept as part of the key", path,
-			     d->blank_keys);
-	if (d->blank_values == r->count)
-		report_error("%s: all values end with a blank, which is kept as part of the value", path);
-	else if (d->tabs == r->count && r->count > 1)
-		report_error("%s: all lines have more than two columns: the extra columns become part of the value",
-			     path);
-	if (d->bare == 1 && r->count > 2 && d->first_bare)
-		report_error("%s: the first line has no value and looks like a title, but is read as a record",
-			     path);
-	if (d->nuls)
-		report_error("%s: %llu keys have a NUL, so they cannot be given on a command line", path,
-			     d->nuls);
-	if (d->foreign)
-		report_error("%s: %llu records are not UTF-8; their bytes are used unchanged", path,
-			     d->foreign);
-	if (r->pass.unterminated)
-		report_error("%s: the last line has no line end: if this is a dump, it is truncated",
-			     path);
+	if (r->tool->exact || r->pass.exact == r->count)
+		return true;
+	if (!doubts_end(d) && r->pass.unterminated) {
+		d->why = "has no line end, so the file may be truncated";
+		d->line = r->pass.line;
+	}
+	if (d->why)
+		report_error("%s: line %llu %s" ADVICE, r->in.path, (unsigned long long)d->line,
+			     d->why);
+	return !d->why;
 }
 
 static bool check_all(struct records *r)
 {
-	struct warnings warnings = { 0 };
+	struct doubts doubts = { 0 };
 	u8 last[PBFT_MVCC_LONG_KEY_MAX];
 	struct record rec;
 	u32 last_len = 0;
@@ -222,15 +184,15 @@ static bool check_all(struct records *r)
 		last_len = rec.klen;
 		memcpy(last, rec.key, last_len);
 		if (r->parse == parse_line)
-			count_warnings(&warnings, &rec, r->pass.done == 1);
+			doubts_add(&doubts, r->pass.line, rec.key, rec.klen, rec.value, rec.vlen);
 	}
 	if (next == NEXT_FAILED)
 		return false;
 	r->count = r->pass.done;
 	if (!r->count)
 		report_error("%s: there is nothing in it", r->in.path);
-	else if (r->parse == parse_line)
-		report_warnings(r, &warnings);
+	else if (r->parse == parse_line && !has_one_reading(r, &doubts))
+		return false;
 	return records_rewind(r);
 }
 
@@ -267,9 +229,10 @@ bool records_open(struct records *r, const char *path, enum records_kind kind, s
 		r->parse = records_parse_json;
 	else
 		r->parse = kind == RECORDS_DPKG ? records_parse_dpkg : parse_key;
-	if (r->in.ends == LINES_MIXED && r->parse != records_parse_json)
-		report_error("%s: some lines end with CR LF, others with LF: the CRs are kept as part of the data",
-			     path);
+	if (r->in.ends == LINES_MIXED && kind == RECORDS_DPKG && !t->exact) {
+		report_error("%s: some lines end with CR LF, others with LF" ADVICE, path);
+		return false;
+	}
 	return check_all(r);
 }
 

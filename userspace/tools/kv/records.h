@@ -36,6 +36,7 @@ struct records {
 
 	struct records_pass {
 		u64 done, line;
+		u64 exact;		/* the number of records before the last EXACT_LINE */
 		bool unterminated;	/* the last line has no line end */
 		/* The parser is between a backup's header and its trailer. */
 		bool in_backup;

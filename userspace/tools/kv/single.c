@@ -161,7 +161,7 @@ void print_value(const struct tool *t, const char *name, const void *data, u32 l
 		print_json_line(o);
 		return;
 	}
-	fwrite(len ? data : "", 1, len, stdout);
+	print_stored(data, len, "\t\n");
 	if (!t->nul)
 		putchar('\n');
 }
@@ -289,15 +289,10 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 		if (!a.needs_mvcc && !encoded(t, len))
 			return EXIT_USAGE;
 		good = !a.needs_mvcc && ask(t, len, &a);
-		/*
-		 * Switch from the key-value operation LIST to mvcc requests if a record is too
-		 * large for LIST. Also switch when dumping a cluster that runs the mvcc service,
-		 * because LIST does not show the keys' leases.
-		 */
-		if (a.needs_mvcc || (good && values && !last_len && may_run_mvcc(t))) {
+		/* Unlike LIST, mvcc's ranges are of one revision, and show the keys' leases. */
+		if (!last_len && (a.needs_mvcc || (good && may_run_mvcc(t)))) {
 			free(a.data);
-			good = !mvcc_dump(t, &dump, prefix, (struct pbft_slice){ last, last_len },
-					  values);
+			good = !mvcc_dump(t, &dump, prefix, values);
 			break;
 		}
 		good = good && parse_page(&a, &page) &&

@@ -35,6 +35,7 @@ struct tool {
 	u64 timeout;		/* ns for one operation; 0: wait for ever */
 	bool nul;		/* records end with NUL, not newline */
 	bool backup;		/* --backup: the format with a record count and a checksum */
+	bool exact;		/* --exact: accept lines that can be read in several ways */
 	bool quiet;
 	/* --logged: a put is done once it is committed, without waiting for its execution. */
 	bool logged;

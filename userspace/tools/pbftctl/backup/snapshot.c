@@ -230,6 +230,8 @@ static int run_save(const struct command *cmd, int argc, char **argv)
 		return rc;
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGXFSZ, SIG_IGN);
+	if (!strcmp(pos[1], "-") && !protect_output(OUTPUT_DATA))
+		return EXIT_FAILED;
 	rc = pbft_snap_output_open(&out, pos[1], err);
 	out.to.progress = progress_record;
 	if (rc)

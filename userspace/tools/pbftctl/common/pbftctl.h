@@ -85,6 +85,9 @@ int load_client_key(const struct command *cmd, u8 private_key[32], u8 public_key
 		    const char *path);
 int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
 	     const char *path);
+/* Like load_key(), with the checks of the file that @load makes. */
+int load_key_by(typeof(pbft_key_load) *load, const struct command *cmd, u8 private_key[32],
+		u8 public_key[32], const char *path);
 /* Report the error of a step of @l. Return EXIT_USAGE if there is no key file, else EXIT_FAILED. */
 int login_failed(const struct command *cmd, const struct login *l);
 /* Get the instance @name, and report an error if that fails. */

@@ -17,15 +17,6 @@ bool probes_as_client(const char *name, struct login *l)
 		(is_set("PBFT_CLUSTER") || pbft_find_cluster(NULL, "", l->error, sizeof(l->error))));
 }
 
-/* Both init and join put the key beside the cluster file. */
-static void find_key(struct login *l)
-{
-	static char path[PATH_MAX];
-
-	if (!l->key_file && !is_set("PBFT_KEY"))
-		l->key_file = pbft_find_beside(path, l->cluster_file, "client.key");
-}
-
 static int querier_failed(const struct probe *v, int rc)
 {
 	return failed(v->cmd, "cannot query the replicas with this key: %s", pbft_client_strerror(rc));
@@ -43,7 +34,6 @@ int probe_begin_as_client(struct probe *v, const struct command *cmd, const char
 		return usage_error(cmd, "NAME and -c exclude each other: the first asks through a replica on this machine, and the second as a client");
 	if (!login_cluster(l, &v->file))
 		return failed(cmd, "%s", l->error);
-	find_key(l);
 	if (!login_key(l) || !login_client(l, v->file, NULL, NULL))
 		return login_failed(cmd, l);
 	rc = pbft_querier_open(&v->querier, v->file, l->id, l->key);

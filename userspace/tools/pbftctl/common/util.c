@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/crypto/key_file.h"
 #include "lib/cli/version.h"
 #include "lib/config/resolve.h"
 #include "pbftctl.h"
@@ -170,13 +171,13 @@ void resolve_cluster(const struct command *cmd, const struct pbft_cluster *c)
 	}
 }
 
-static int load_key_by(typeof(pbft_key_load) *load, const struct command *cmd, u8 private_key[32],
-		       u8 public_key[32], const char *path)
+int load_key_by(typeof(pbft_key_load) *load, const struct command *cmd, u8 private_key[32],
+		u8 public_key[32], const char *path)
 {
 	char err[512];
 	int rc;
 
-	if (load(path, false, private_key, err, sizeof(err))) {
+	if (load_key_once(load, path, private_key, err, sizeof(err))) {
 		pbft_advise_on_file(path, err, sizeof(err));
 		return failed(cmd, "%s", err);
 	}
@@ -242,18 +243,15 @@ static bool write_all(int fd, const char *text, size_t len)
 int write_key_file(const struct command *cmd, const char *path,
 		   const u8 key[32])
 {
-	char text[PBFT_KEY_TEXT_LEN + 2];
-	size_t len;
+	char text[PBFT_KEY_FILE_LEN + 1];
 	int fd, rc;
 
-	pbft_key_to_text(text, key);
-	strcat(text, "\n");
-	len = strlen(text);
+	pbft_key_file_text(text, key);
 	/* Use O_EXCL, because a key that is overwritten is lost for good. */
 	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0) {
 		rc = failed(cmd, "%s: %s", path, strerror(errno));
-	} else if (!write_all(fd, text, len)) {
+	} else if (!write_all(fd, text, PBFT_KEY_FILE_LEN)) {
 		rc = failed(cmd, "%s: cannot be written: %s", path,
 			    strerror(errno));
 		unlink(path);

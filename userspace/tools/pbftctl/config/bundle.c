@@ -64,6 +64,8 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 	struct pbft_cluster c;
 	int len, rc = 0;
 
+	if (!path && !protect_output(OUTPUT_KEY))
+		return EXIT_FAILED;
 	if (pbft_cluster_parse(&c, path ?: "-", b->cluster_text, err, sizeof(err)))
 		return failed(cmd, "%s", err);
 	checksum(sum, b, &c);

@@ -7,6 +7,7 @@
 
 #include "bundle.h"
 #include "directory.h"
+#include "lib/crypto/key_file.h"
 #include "lib/certificate/save.h"
 #include "lib/util/file.h"
 
@@ -44,7 +45,9 @@ static u32 read_key(const struct pbft_cluster *c, const char *path, u8 key[32])
 {
 	char err[512];
 
-	return path && !pbft_key_load(path, false, key, err, sizeof(err)) ? client_of(c, key) : 0;
+	if (!path || load_key_once(pbft_key_load, path, key, err, sizeof(err)))
+		return 0;
+	return client_of(c, key);
 }
 
 /* Keep the contents of @path, which is about to be replaced, under that name with @suffix. */
@@ -60,12 +63,11 @@ static bool keep(const char *path, const char *suffix)
 /* The old key is needed again if the cluster returns to a copy of its disks. */
 static void write_key(const struct directory *d)
 {
-	char text[PBFT_KEY_TEXT_LEN + 2];
+	char text[PBFT_KEY_FILE_LEN + 1];
 	int rc;
 
 	keep(d->key, ".old");
-	pbft_key_to_text(text, d->b.key);
-	rc = pbft_file_replace(d->key, strcat(text, "\n"), PBFT_KEY_TEXT_LEN + 1);
+	rc = pbft_file_replace(d->key, pbft_key_file_text(text, d->b.key), PBFT_KEY_FILE_LEN);
 	explicit_bzero(text, sizeof(text));
 	if (rc)
 		failed(d->cmd, "warning: %s has the old key, and cannot be written: %s", d->key,

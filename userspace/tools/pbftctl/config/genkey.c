@@ -2,15 +2,14 @@
 /* pbftctl genkey: generates a private key. */
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
+#include "lib/crypto/key_file.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	char text[PBFT_KEY_TEXT_LEN + 1];
+	char text[PBFT_KEY_FILE_LEN + 1];
 	const char *path = NULL;
-	struct stat st;
 	u8 key[32];
 	int rc;
 
@@ -23,12 +22,15 @@ static int run(const struct command *cmd, int argc, char **argv)
 		rc = write_key_file(cmd, path, key);
 		if (!rc)
 			rc = sync_keys(cmd, path);
+	} else if (!protect_output(OUTPUT_KEY)) {
+		rc = EXIT_FAILED;
 	} else {
-		if (!fstat(1, &st) && S_ISREG(st.st_mode) && (st.st_mode & 077))
-			failed(cmd, "warning: others may read the file to which the private key is written");
-		pbft_key_to_text(text, key);
+		pbft_key_file_text(text, key);
 		/* json-c would branch on the key's characters, and leave copies on the heap. */
-		printf(wants_json ? "{\"private_key\":\"%s\"}\n" : "%s\n", text);
+		if (wants_json)
+			printf("{\"private_key\":\"%.*s\"}\n", PBFT_KEY_TEXT_LEN, text);
+		else
+			fputs(text, stdout);
 		explicit_bzero(text, sizeof(text));
 	}
 	explicit_bzero(key, sizeof(key));

@@ -2,8 +2,10 @@
 /* pbftctl pubkey: prints the public key of a private key. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/crypto/key_file.h"
 #include "lib/crypto/sign.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
@@ -13,6 +15,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	u8 key[32], public_key[32];
 	const char *path = NULL;
 	bool sign = false;
+	struct stat st;
 	const struct opt opts[] = { { .name = "sign", .flag = &sign } };
 	int rc;
 
@@ -33,6 +36,8 @@ static int run(const struct command *cmd, int argc, char **argv)
 	pbft_key_to_text(text, public_key);
 	if (wants_json)
 		print_json_string("public_key", text);
+	else if (!fstat(STDOUT_FILENO, &st) && S_ISREG(st.st_mode))
+		printf("%s" PBFT_PUBLIC_MARK "\n", text);
 	else
 		puts(text);
 	return EXIT_OK;
@@ -44,6 +49,7 @@ const struct command cmd_pubkey = {
 	.summary = "Print the public key of a private key.",
 	.help =
 	"  --sign  print the SignKey instead, for a cluster with administrators\n"
-	"Reads the private key from FILE, or from standard input.\n",
+	"Reads the private key from FILE, or from standard input. If the output is a file,\n"
+	"the key is followed by " PBFT_PUBLIC_MARK ", so that it is never taken for a private one.\n",
 	.run = run,
 };

@@ -15,6 +15,12 @@
 int compose(const struct command *cmd, struct pbft_change *ch, const struct pbft_cluster *c,
 	    const char **words);
 
+/*
+ * @word is given as a public key. Fail if its mark says that it is a private one, or if it is the
+ * private key of somebody in @c.
+ */
+int refuse_private_key(const struct command *cmd, const struct pbft_cluster *c, const char *word);
+
 enum argument {
 	ARG_OTHER, ARG_STEP, ARG_CLIENT, ARG_VOTER, ARG_STANDBY, ARG_REPLICA, ARG_ENDPOINT,
 	ARG_PREFIX, ARG_SETTING, ARG_PUBLIC_KEY, ARG_SIGN_KEY,

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "change.h"
+#include "lib/crypto/key_file.h"
 #include "lib/cli/machine_names.h"
 #include "lib/cli/suggest.h"
 #include "lib/config/setting.h"
@@ -179,14 +180,28 @@ static int add_setting(struct composer *w, const char *word, const char *next)
 		      name, did_you_mean(&s));
 }
 
+int refuse_private_key(const struct command *cmd, const struct pbft_cluster *c, const char *word)
+{
+	bool is_private = strstr(word, "=" PBFT_PRIVATE_MARK);
+	u8 key[32], derived[32];
+
+	if (pbft_key_from_text(key, word))
+		is_private = (!pbft_pubkey(derived, key) && pbft_cluster_by_key(c, derived)) ||
+			     (!pbft_sign_key(derived, key) && pbft_cluster_admin(c, derived));
+	explicit_bzero(key, sizeof(key));
+	return is_private ? failed(cmd, "a private key was given in place of a public one: give what pbftctl pubkey prints for it") : 0;
+}
+
 static int add_key(struct composer *w, const char *word, const char *option)
 {
 	u8 key[32];
 
-	if (pbft_key_from_text(key, word) || access(word, F_OK))
+	if (pbft_key_from_text(key, word))
+		return add_word(w, strndupa(word, PBFT_KEY_TEXT_LEN));
+	if (access(word, F_OK))
 		return add_word(w, word);
-	return failed(w->cmd, "%s is a file, and the step %s takes a public key: write $(pbftctl pubkey %s%s)",
-		      word, w->step->name, option, word);
+	return failed(w->cmd, "%s is a file, and the step %s takes a public key: write $(pbftctl pubkey %s%s), or $(cat %s) if the file has the public key",
+		      word, w->step->name, option, word, word);
 }
 
 /*
@@ -208,8 +223,11 @@ static int add(struct composer *w, const char *word, const char *next)
 {
 	const enum argument argument = expected(w);
 
+	if (refuse_private_key(w->cmd, &w->known, word))
+		return EXIT_FAILED;
 	/* A word with several tokens, or with a comment, is text of the change as it stands. */
-	if (argument != ARG_PREFIX && word[strcspn(word, " \t\n\v\f\r#")])
+	if (argument != ARG_PREFIX && word[strcspn(word, " \t\n\v\f\r#")] &&
+	    !pbft_key_from_text((u8[32]){ 0 }, word))
 		return add_word(w, word);
 	switch (argument) {
 	case ARG_STEP:

@@ -1,17 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0
 /* pbftctl found: prints the cluster file with administrators added. */
+#include "change.h"
+#include "lib/crypto/key_file.h"
 #include "lib/membership/change.h"
 #include "tools/pbftctl/config/new_cluster.h"
 
-static int sign_key(const struct command *cmd, const char *word, struct pbft_node *node, bool replica)
+static int sign_key(const struct command *cmd, const struct pbft_cluster *c, const char *word,
+		    struct pbft_node *node, bool replica)
 {
 	u8 key[32], public_key[32];
-	int rc;
+	int rc = refuse_private_key(cmd, c, word);
 
+	if (rc)
+		return rc;
 	if (pbft_key_from_text(node->sign_key, word))
-		return memcmp(node->sign_key, node->public_key, sizeof(key)) ? 0 :
-		       failed(cmd, "%s is a PublicKey, but a SignKey is needed: pbftctl pubkey --sign prints it", word);
-	rc = load_key(cmd, key, public_key, word);
+		return !pbft_cluster_by_key(c, node->sign_key) ? 0 :
+		       failed(cmd, "a KEY is a PublicKey of the cluster file, but a SignKey is needed: pbftctl pubkey --sign prints it");
+	/* Nothing but its mark can show that an administrator's file has a private key. */
+	rc = load_key_by(replica ? pbft_key_load_unshared : pbft_key_load_marked, cmd, key,
+			 public_key, word);
 	if (!rc && replica && memcmp(public_key, node->public_key, sizeof(key)))
 		rc = failed(cmd, "%s is not the key of replica %u", word, node->id);
 	if (!rc && pbft_sign_key(node->sign_key, key))
@@ -33,10 +40,10 @@ static int take_keys(const struct command *cmd, struct pbft_cluster *c, const st
 		return usage_error(cmd, "the cluster has %u replicas: give a KEY for each", c->n_replicas);
 	for (; !rc && c->n_admins < (u32)admins->count; c->n_admins++) {
 		c->admins[c->n_admins].id = c->n_admins + 1;
-		rc = sign_key(cmd, admins->v[c->n_admins], &c->admins[c->n_admins], false);
+		rc = sign_key(cmd, c, admins->v[c->n_admins], &c->admins[c->n_admins], false);
 	}
 	for (u32 i = 0; !rc && i < c->n_replicas; i++)
-		rc = sign_key(cmd, replicas[i], &c->replicas[i], true);
+		rc = sign_key(cmd, c, replicas[i], &c->replicas[i], true);
 	c->approvals = c->n_admins / 2 + 1;
 	return rc;
 }

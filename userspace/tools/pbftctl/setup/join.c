@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "apply/apply.h"
+#include "lib/crypto/key_file.h"
 #include "lib/certificate/certificate.h"
 #include "lib/certificate/save.h"
 #include "lib/cli/default_paths.h"
@@ -342,14 +343,13 @@ static int make_conf_dir(const struct join *j)
 
 static int install_files(const struct join *j)
 {
-	char key[PBFT_KEY_TEXT_LEN + 2];
+	char key[PBFT_KEY_FILE_LEN + 1];
 	int rc = make_conf_dir(j);
 
 	if (!rc && !exists(j->conf))
 		rc = put_file(j, j->conf, j->b.cluster_text, 0644);
 	if (!rc && !exists(j->key)) {
-		pbft_key_to_text(key, j->b.key);
-		rc = put_file(j, j->key, strcat(key, "\n"), 0600);
+		rc = put_file(j, j->key, pbft_key_file_text(key, j->b.key), 0600);
 		explicit_bzero(key, sizeof(key));
 	}
 	return rc;
@@ -513,15 +513,14 @@ static struct path quoted(const char *text)
 /* The old key stays beside the new one. */
 static int renew_key(const struct join *j)
 {
-	char old[sizeof(j->key) + 8], key[PBFT_KEY_TEXT_LEN + 2];
+	char old[sizeof(j->key) + 8], key[PBFT_KEY_FILE_LEN + 1];
 	int rc;
 
 	sprintf(old, "%s.old", j->key);
 	unlink(old);
 	if (link(j->key, old))
 		return os_failed(j, old, errno);
-	pbft_key_to_text(key, j->b.key);
-	rc = pbft_file_replace(j->key, strcat(key, "\n"), PBFT_KEY_TEXT_LEN + 1);
+	rc = pbft_file_replace(j->key, pbft_key_file_text(key, j->b.key), PBFT_KEY_FILE_LEN);
 	explicit_bzero(key, sizeof(key));
 	return rc ? os_failed(j, j->key, -rc) : 0;
 }
