@@ -8,4 +8,9 @@
 
 #include "lib/config/cluster.h"
 
+/* Believe @replica by itself, because it is this machine's own. */
+void pbft_client_trust(struct pbft_client *c, u32 replica);
+/* Send from @addr. Call this before the first operation. Return 0 or -errno. */
+int pbft_client_bind(struct pbft_client *c, const struct sockaddr_storage *addr, socklen_t len);
+
 #endif /* PBFT_LIBPBFT_CLIENT_H */

@@ -135,6 +135,7 @@ struct pbft_client {
 	u32 sender;
 	struct subclient sub;
 	struct pbft_voters voters;
+	u64 trusted;		/* the bit of a daemon's own replica, or 0 */
 	enum pbft_mac_kind mac;
 	u32 capacity;		/* number of replicas for which @peers and @votes are allocated */
 	u8 public_key[32];
@@ -261,6 +262,7 @@ struct pbft_client {
 	bool held;
 	u64 held_since;
 
+	u64 differing;		/* the replicas whose results have last caused -ENOTUNIQ */
 	struct audit audit;
 	struct pbft_client_stats stats;
 	char explained[1024];	/* the text that pbft_client_explain() returns */
@@ -280,6 +282,12 @@ static inline u64 pbft_wire_number(const struct pbft_client *c, const struct slo
 static inline u64 all_replicas(const struct pbft_client *c)
 {
 	return c->n == 64 ? U64_MAX : (1ull << c->n) - 1;
+}
+
+/* The word of a daemon's own replica counts like that of all. */
+static inline u64 vouched(const struct pbft_client *c, u64 replicas)
+{
+	return replicas & c->trusted ? all_replicas(c) : replicas;
 }
 
 /* Return the size of the request in slot @s with its MACs, as it is sent to each replica. */
@@ -311,7 +319,7 @@ static inline bool client_waits(const struct pbft_client *c)
 /* Return the replicas that have accepted the client's HELLO. */
 static inline u64 client_accepted_by(const struct pbft_client *c)
 {
-	return pbft_all_voters(&c->voters) & ~c->hello_wait;
+	return vouched(c, pbft_all_voters(&c->voters) & ~c->hello_wait);
 }
 
 /*
@@ -613,6 +621,7 @@ u64 pbft_client_timeout(struct pbft_client *c);
 void pbft_client_expect(struct pbft_client *c, u32 replica, u8 flags);
 u64 pbft_client_overdue_after(const struct pbft_client *c);
 void pbft_client_restart_timer(struct pbft_client *c, struct slot *s, u64 now);
+void pbft_client_repeat_soon(const struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_partly_answered(const struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_pump(struct pbft_client *c, u64 now);
@@ -624,6 +633,8 @@ bool pbft_client_may_send(const struct pbft_client *c, const struct slot *s);
 /* recover.c */
 /* Call this before a HELLO is repeated. */
 void pbft_client_check_port(struct pbft_client *c, u64 now);
+/* Fail the operations of the request in @s with @err, and free the slot. */
+void pbft_client_give_up(struct pbft_client *c, struct slot *s, int err);
 /* Is the window full, and @s its oldest request, whose result is so late that it may be lost? */
 bool pbft_client_is_blocked_by(const struct pbft_client *c, const struct slot *s, u64 now);
 /*

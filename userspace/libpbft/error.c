@@ -28,7 +28,9 @@ const char *pbft_client_strerror(int err)
 	case -ESTALE:
 		return "the cluster knows a newer session of this client: another program runs as the same client";
 	case -ENODATA:
-		return "the operation has executed, but the replicas have dropped its result, because the clients of this key had too many large results; or the path loses datagrams of that size, and needs a lower Mtu";
+		return "the operation has executed, but the replicas have dropped its result, because it was too old or the clients of this key had too many large results; or the path loses datagrams of that size, and needs a lower Mtu";
+	case -ENOTUNIQ:
+		return "the operation has executed, but the replicas' results differ: the service is not deterministic";
 	case -EUSERS:
 		return "128 clients use this key already, which is the limit";
 	case -ECANCELED:
@@ -104,6 +106,11 @@ const char *pbft_client_explain(struct pbft_client *c, int err)
 		return "this client belongs to the process that opened it before fork(), and no other client id is available for this process";
 	if (c && err == -ESTALE && c->transport->generation && !c->stale)
 		return "the operation, watch or lock is from before fork(), and belongs to the parent process";
+	if (c && err == -ENOTUNIQ && c->differing) {
+		snprintf(c->explained, sizeof(c->explained), "the operation has executed, but the results of %s differ: the service is not deterministic",
+			 REPLICAS(c->differing));
+		return c->explained;
+	}
 	if (!c || err != -ETIMEDOUT)
 		return pbft_client_strerror(err);
 	f = fmemopen(c->explained, sizeof(c->explained) - 1, "w");

@@ -30,7 +30,7 @@ void pbft_client_check_port(struct pbft_client *c, u64 now)
 		return;
 	for (u32 i = 0; i < c->n; i++)
 		answering |= (u64)(!c->peers[i].asked || now < c->peers[i].asked + after) << i;
-	if (pbft_is_quorum(&c->voters, answering))
+	if (pbft_is_quorum(&c->voters, vouched(c, answering)))
 		return;
 	/* This releases the port, but keeps the socket, which programs have given to epoll. */
 	pbft_transport_flush(t);
@@ -44,8 +44,7 @@ void pbft_client_check_port(struct pbft_client *c, u64 now)
 	t->check_at = now;
 }
 
-/* Fail the operations of the request in @s with @err, and free the slot. */
-static void give_up(struct pbft_client *c, struct slot *s, int err)
+void pbft_client_give_up(struct pbft_client *c, struct slot *s, int err)
 {
 	const u64 t = s->t;
 
@@ -68,7 +67,7 @@ static void abandon_session(struct pbft_client *c, u64 now)
 	c->stats.abandoned++;
 	c->batch = 0;
 	for (const u64 end = c->next_t; c->oldest < end;)
-		give_up(c, slot_of(c, c->oldest), -ETIMEDOUT);
+		pbft_client_give_up(c, slot_of(c, c->oldest), -ETIMEDOUT);
 	while (c->packer && c->packer->to_fetch) {
 		const u32 index = __ffs64(c->packer->to_fetch);
 
@@ -104,7 +103,7 @@ bool pbft_client_check_session(struct pbft_client *c, u64 executed, bool skipped
 	/* The path may lose a large result. Give only that up, once nothing else can be sent. */
 	if (pbft_client_is_blocked_by(c, s, now)) {
 		if (s->body_asked_at) {
-			give_up(c, s, -ENODATA);
+			pbft_client_give_up(c, s, -ENODATA);
 			return true;
 		}
 		/*

@@ -127,7 +127,9 @@ static void update_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 		if (c->peers[i].view_at && still_counts(c, c->peers[i].view_at, now))
 			known |= BIT_ULL(i);
 	}
-	if (pbft_has_honest(&c->voters, known))
+	if (known & c->trusted)
+		c->view = views[__ffs64(c->trusted)];
+	else if (pbft_has_honest(&c->voters, known))
 		c->view = pbft_honest_bound(&c->voters, known, views);
 }
 
@@ -281,7 +283,8 @@ static bool certified(const struct pbft_client *c, const struct slot *s,
 	}
 	if (executed && pbft_has_survivor(&c->voters, committed))
 		committed |= executed;
-	return enough_votes(c, committed, v->status) || pbft_is_quorum(&c->voters, same_view);
+	return enough_votes(c, vouched(c, committed), v->status) ||
+	       pbft_is_quorum(&c->voters, same_view);
 }
 
 /* Return true if enough replicas agree on the result's digest, but the full result is missing. */
@@ -406,6 +409,46 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 	}
 }
 
+static bool is_final_result(const struct vote *v)
+{
+	return v->given && !v->tentative && pbft_status_executed(v->status) && !says_dropped(v);
+}
+
+/*
+ * Return the replicas that have sent a final result, if these differ so much that none can be
+ * accepted, whatever the others send. Faulty replicas alone cannot cause that.
+ */
+static u64 irreconcilable(const struct pbft_client *c, const struct slot *s)
+{
+	u64 open = 0;
+
+	for (u32 i = 0; i < c->n; i++)
+		open |= (u64)!is_final_result(&s->votes[i]) << i;
+	for (u32 i = 0; i < c->n; i++) {
+		u64 same = open;
+
+		for (u32 j = 0; j < c->n; j++)
+			same |= (u64)votes_match(&s->votes[i], &s->votes[j]) << j;
+		if (enough_votes(c, vouched(c, same), PBFT_ST_OK))
+			return 0;
+	}
+	return all_replicas(c) & ~open;
+}
+
+/* Call this when @v has left the request in @s undecided. */
+static void check_differences(struct pbft_client *c, struct slot *s, const struct vote *v)
+{
+	u64 who = 0;
+
+	for (u32 i = 0; !who && i < c->n; i++)
+		who = s->votes[i].given && !votes_match(v, &s->votes[i]);
+	who = who ? irreconcilable(c, s) : 0;
+	if (!who)
+		return;
+	c->differing = who;
+	pbft_client_give_up(c, s, -ENOTUNIQ);
+}
+
 /* ---- message handlers ----------------------------------------------- */
 
 /* Return the slot of the request that reply @m answers, or NULL if it no longer awaits replies. */
@@ -486,6 +529,11 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 			try_decide(c, s, &s->votes[i], now);
 	if (!c->srtt && s->state == SLOT_SENT && !s->body_asked_at && pbft_client_lacks_body(c, s))
 		pbft_client_await_body(c, s, now);
+	/* The other replies may never come, and only a repetition gets the final one. */
+	if (s->state == SLOT_SENT && v->tentative && c->trusted >> head->sender & 1 && !s->to_all)
+		pbft_client_repeat_soon(c, s, now);
+	if (s->state == SLOT_SENT && !v->tentative)
+		check_differences(c, s, v);
 }
 
 /* Handle a reply to an operation that awaits none any more. Only the audit has a use for it. */
@@ -624,7 +672,7 @@ static void on_replaced(struct pbft_client *c, const struct pbft_head *head, u64
 	c->peers[head->sender].known_session = head->view;
 	c->replaced |= BIT_ULL(head->sender);
 	c->busy |= (u64)(head->seq == PBFT_HELLO_BUSY) << head->sender;
-	if (pbft_has_honest(&c->voters, c->replaced) && !may_complete(c, now))
+	if (pbft_has_honest(&c->voters, vouched(c, c->replaced)) && !may_complete(c, now))
 		pbft_client_refused(c, now);
 	else
 		pbft_client_outbid(c);

@@ -233,7 +233,7 @@ static void transmit_sealed(struct pbft_client *c, struct slot *s, u64 to, u64 g
 static void transmit_to(struct pbft_client *c, struct slot *s, u64 to, u64 now)
 {
 	if (!s->sealed) {
-		s->replier = choose_replier(c, s, all_replicas(c), now);
+		s->replier = choose_replier(c, s, c->trusted ?: all_replicas(c), now);
 		seal(c, s, s->replier);
 		s->sealed = true;
 	}

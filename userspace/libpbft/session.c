@@ -117,6 +117,8 @@ static u64 known_session(const struct pbft_client *c)
 
 	for (u32 i = 0; i < c->n; i++)
 		known[i] = c->peers[i].known_session;
+	if (c->replaced & c->trusted)
+		return known[__ffs64(c->trusted)];
 	return pbft_honest_bound(&c->voters, c->replaced, known);
 }
 

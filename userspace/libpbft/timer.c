@@ -117,6 +117,11 @@ void pbft_client_restart_timer(struct pbft_client *c, struct slot *s, u64 now)
 	s->resend_early_at = 0;
 }
 
+void pbft_client_repeat_soon(const struct pbft_client *c, struct slot *s, u64 now)
+{
+	s->resend_at = min(s->resend_at, now + timeout_min(c));
+}
+
 /*
  * Call this when enough replicas have answered, but the replica chosen to send the full result has
  * not, and may be down. If no round trip has been measured yet, the retransmission timeout is long,
@@ -125,7 +130,7 @@ void pbft_client_restart_timer(struct pbft_client *c, struct slot *s, u64 now)
 void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now)
 {
 	if (!c->srtt)
-		s->resend_at = min(s->resend_at, now + timeout_min(c));
+		pbft_client_repeat_soon(c, s, now);
 }
 
 /*

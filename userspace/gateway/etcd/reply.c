@@ -44,6 +44,7 @@ static const struct {
 	 */
 	{ -ETIMEDOUT, GRPC_UNAVAILABLE, "request timed out" },
 	{ -ENODATA, GRPC_UNAVAILABLE, "request timed out" },
+	{ -ENOTUNIQ, GRPC_UNAVAILABLE, "request timed out" },
 	{ -ECANCELED, GRPC_UNAVAILABLE, "server stopped" },
 };
 

@@ -159,6 +159,7 @@ typedef void (*pbft_done_fn)(void *arg, int err, uint8_t status,
  *	been opened), the operation may have executed or may still execute. -ECANCELED means that
  *	the client was closed. After -ENODATA the operation has executed, but the replicas have
  *	dropped its result before the client received it, or the path loses datagrams of that size.
+ *	After -ENOTUNIQ it has executed, but the replicas' results differ.
  * @arg: passed to @done
  *
  * The cluster executes a client's operations strictly in order. So an operation that has timed out

@@ -31,7 +31,7 @@ struct pbft_node_config {
 	/* Signing keys derived from @key and @next_key, if the cluster has administrators. */
 	u8 sign_key[32], next_sign_key[32];
 	bool has_next;
-	/* The local address that we listen on in this epoch. Its family is 0 until it is chosen. */
+	/* The local address of our replica, or of a standby's client. Its family may be 0. */
 	struct sockaddr_storage listen;
 	bool no_endpoint;		/* we are a voter that cannot listen on its endpoint */
 	struct pbft_key_file {

@@ -8,6 +8,7 @@
 #include "lib/crypto/crypto.h"
 #include "lib/log/log.h"
 #include "apply/cluster_version.h"
+#include "pbftd/config/own_client.h"
 #include "manager.h"
 
 #define RESEND_INTERVAL		(PBFT_MEMBER_VOTE_TTL / 3)
@@ -68,12 +69,13 @@ static u32 make_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 no
 	struct pbft_members_ready r = {
 		.since = cpu_to_le64(m->is.next.since), .serial = cpu_to_le32(p->self->serial),
 	};
+	const u64 self = pbft_is_voter(p) ? BIT_ULL(p->self->id) : 0;
 	struct pbft_digest d;
 
 	if (!(pbft_members_awaited(m) & BIT_ULL(p->self->id)) || !p->own ||
 	    m->now->change != p->cluster->change)
 		return 0;
-	if (!pbft_epoch_closed(&m->now->cfg, s->epoch_cert.ask.reached))
+	if (!pbft_epoch_closed(&m->now->cfg, s->epoch_cert.ask.reached | self))
 		return now - s->member_client.asked_at < PBFT_OVERDUE ? 0 :
 		       not_ready(s, "too few daemons answer by TCP at their replicas' ports: is there a firewall?");
 	*due = now + RETRY_INTERVAL;
@@ -185,8 +187,8 @@ static void submit_due_op(struct pbft_manager *s, u64 now)
 	for (u32 type = 0; !len && type < ARRAY_SIZE(op_builders); type++)
 		if (op_builders[type] && now >= sp->due[type])
 			len = op_builders[type](s, &op, now, &sp->due[type]);
-	if (!len || pbft_self_client_open(&sp->client, s->config.cluster,
-					  PBFT_MEMBER_IDS + s->config.self->serial, s->config.key))
+	if (!len || pbft_self_client_open(&sp->client, &s->config,
+					  PBFT_MEMBER_IDS + s->config.self->serial))
 		return;
 	sp->type = op.code;
 	sp->sent_at = now_ns();

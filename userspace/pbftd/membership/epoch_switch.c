@@ -53,10 +53,10 @@ int pbft_node_check_listen(struct pbft_node_config *p, const struct pbft_cluster
 	if (rc)
 		return rc;
 	/*
-	 * Our own running replica may be using the port. In that case bind to port 0, which tests
-	 * only the address.
+	 * Our own replica, or a standby's client, may be using the port. In that case bind to port
+	 * 0, which tests only the address.
 	 */
-	if (pbft_is_voter(p) && !p->no_endpoint &&
+	if (p->listen.ss_family && !p->no_endpoint &&
 	    (pbft_address_covers(&at, &p->listen) || pbft_address_covers(&p->listen, &at)))
 		pbft_address_set_port(&at, 0);
 	fd = socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);

@@ -8,7 +8,7 @@
 
 #include "frontend.h"
 #include "pbftd/app/app.h"
-#include "pbftd/config/node_config.h"
+#include "pbftd/config/own_client.h"
 #include "pbftd/loop/task.h"
 
 #define WINDOW	16			/* max. operations in flight */
@@ -69,7 +69,7 @@ static void request_answered(void *arg, int err, u8 status, const void *result, 
  */
 static bool submit(struct pbft_relay_client *r, const void *op, u32 len, pbft_done_fn done, u64 now)
 {
-	int rc = pbft_self_client_open(&r->client, r->config->cluster, r->id, r->config->key);
+	int rc = pbft_self_client_open(&r->client, r->config, r->id);
 
 	r->paced = max(r->paced + WINDOW * GAP, now) - (WINDOW - 1) * GAP;
 	rc = rc ?: pbft_client_submit(r->client.session, op, len, 0, done, r);

@@ -5,7 +5,7 @@
  */
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
-#include "pbftd/config/node_config.h"
+#include "pbftd/config/own_client.h"
 #include "vote.h"
 
 #define IDLE		NSEC_PER_SEC
@@ -90,7 +90,7 @@ static void submit(struct voter *v, struct pbft_proposal *p, u64 now)
 	memcpy(op.magic, p->kind->magic, sizeof(op.magic));
 	op.value = cpu_to_le64(p->value);
 	p->in_flight = true;
-	err = pbft_self_client_open_voter(&v->client, p->backend, p->task->d->config->key) ?:
+	err = pbft_self_client_open_voter(&v->client, p->task->d->config, p->backend) ?:
 	      pbft_client_submit(v->client.session, &op, sizeof(op), p->timeout, answered, p);
 	if (err) {
 		answered(p, err, 0, NULL, 0);
