@@ -143,6 +143,11 @@ int pbft_relayed_result(struct pbft_store *st, u32 slot, struct pbft_result *res
 	return 0;
 }
 
+bool pbft_holds_relayed_results(u32 session)
+{
+	return session - RESULTS < ROW;
+}
+
 int pbft_relayed_save_result(struct pbft_store *st, u32 slot, const struct pbft_op *op)
 {
 	return pbft_state_put(st, RESULTS + slot / ROW, slot % ROW, op->status, op->result.out,

@@ -63,5 +63,7 @@ int pbft_relayed_save_result(struct pbft_store *st, u32 slot, const struct pbft_
  * client's own prefix (open_namespace.c).
  */
 int pbft_confined_execute(const struct pbft_service_ops *s, struct pbft_op *op);
+/* Is @session one of the reserved sessions that have open clients' results? */
+bool pbft_holds_relayed_results(u32 session);
 
 #endif /* PBFT_APPLY_OPEN_CLIENTS_H */

@@ -53,6 +53,7 @@ int pbft_results_load(struct pbft_store *st)
 	int err = 0;
 
 	memset(hs, 0, sizeof(*hs));
+	hs->steps_owed = st->head.seq ? PBFT_REPLY_AGE_MAX : 0;
 	for (u32 i = 0; !err && i < PBFT_HOLDERS_MAX; i++) {
 		const u64 *n = number + 2 * (i % PBFT_HOLDERS_PER_RECORD);
 
@@ -262,9 +263,18 @@ int pbft_results_save(struct pbft_store *st, u32 session, u64 t, u8 status, cons
 {
 	if (!pbft_batch_has(st, BUDGETS))
 		return pbft_store_save_reply(st, session, t, status, data, len);
+	if (!pbft_is_limit_id(session))
+		st->apply->holders.steps_owed = PBFT_REPLY_AGE_MAX;
 	return count_result(st, session, t, counted(len)) ?:
 	       pbft_store_save_reply(st, session, t, status, data, len) ?:
 	       make_room(st, counted(len));
+}
+
+int pbft_results_drop(struct pbft_store *st, u32 session, u64 t, u8 mark)
+{
+	return count_result(st, session, t, 0) ?:
+	       pbft_store_save_reply(st, session, t, PBFT_ST_APP_ERROR | mark, PBFT_DROPPED_TEXT,
+				     strlen(PBFT_DROPPED_TEXT));
 }
 
 int pbft_results_forget(struct pbft_store *st, u32 client)

@@ -8,7 +8,7 @@
 
 #include "store/store.h"
 
-/* A result of up to this many bytes is neither counted nor dropped. */
+/* A result of up to this many bytes is not counted, and not dropped to make room. */
 #define PBFT_RESULT_SMALL	256
 #define PBFT_RESULTS_TOTAL_MIN	(16u << 20)
 #define PBFT_RESULTS_KEY_MAX	(64u << 20)
@@ -27,6 +27,7 @@ struct pbft_holder {
 /* A copy of the state's table of holders. Changes are written back at the end of each batch. */
 struct pbft_holders {
 	u32 count, minute;
+	u32 steps_owed;		/* until all results have aged out; a local guess, for our votes */
 	u64 bytes, bytes_max;
 	u64 changed;		/* bitmap of the records to write */
 	struct pbft_holder holder[PBFT_HOLDERS_MAX];
@@ -40,6 +41,8 @@ int pbft_results_end_batch(struct pbft_store *st);
 /* Store reply @t of @session for the current request, and drop other results to make room. */
 int pbft_results_save(struct pbft_store *st, u32 session, u64 t, u8 status, const void *data,
 		      u32 len);
+/* Replace reply @t of @session with PBFT_DROPPED_TEXT, and add @mark to its status. */
+int pbft_results_drop(struct pbft_store *st, u32 session, u64 t, u8 mark);
 /* Delete the replies of @client, because it has begun a new session. */
 int pbft_results_forget(struct pbft_store *st, u32 client);
 /* Replace each result of @session with an empty refusal. */

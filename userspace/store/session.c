@@ -2,6 +2,7 @@
 /* The records of client sessions and of the replies that are stored for them. */
 #include "core/base/subclient.h"
 #include "cache.h"
+#include "state_record.h"
 
 void pbft_store_results_free(struct pbft_store_results *res)
 {
@@ -67,6 +68,64 @@ int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft
 
 	pbft_be32(key, client);
 	return pbft_wcache_put(st, PBFT_TABLE_SESSION, key, sizeof(key), &rec, sizeof(rec));
+}
+
+static int add_id(struct pbft_store *st, struct buf *ids, const MDB_val *key)
+{
+	u32 id;
+
+	if (key->mv_size != sizeof(id))
+		return pbft_store_damaged(st, "the key of a session is malformed");
+	id = pbft_be32_get(key->mv_data);
+	return buf_add(ids, &id, sizeof(id)) ? pbft_store_no_memory(st, "the sessions") : 0;
+}
+
+static int list_stored(struct pbft_store *st, struct buf *ids)
+{
+	MDB_txn *txn = st->txn;
+	int rc, err = txn ? 0 : pbft_store_read_txn(st, &txn);
+	MDB_cursor *cur;
+	MDB_val k, v;
+
+	if (err)
+		return err;
+	rc = mdb_cursor_open(txn, st->session, &cur);
+	if (rc)
+		return pbft_store_fail(st, "read the sessions", rc);
+	while (!err && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT)))
+		err = add_id(st, ids, &k);
+	mdb_cursor_close(cur);
+	return err ?: rc == MDB_NOTFOUND ? 0 : pbft_store_fail(st, "read the sessions", rc);
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+	return (*(const u32 *)a > *(const u32 *)b) - (*(const u32 *)a < *(const u32 *)b);
+}
+
+int pbft_store_list_sessions(struct pbft_store *st, struct buf *ids)
+{
+	int err = list_stored(st, ids);
+	size_t kept = 0;
+	u32 *id;
+
+	/* A new session is only in the cache. */
+	for (u32 i = 0; i < st->cache.buckets; i++) {
+		for (struct pbft_cached *e = st->cache.bucket[i]; !err && e; e = e->next) {
+			const MDB_val key = pbft_cached_key(e);
+
+			err = e->table == PBFT_TABLE_SESSION ? add_id(st, ids, &key) : 0;
+		}
+	}
+	if (err || !ids->len)
+		return err;
+	id = (u32 *)ids->data;
+	qsort(id, ids->len / sizeof(*id), sizeof(*id), compare_ids);
+	for (size_t i = 0; i < ids->len / sizeof(*id); i++)
+		if (!kept || id[i] != id[kept - 1])
+			id[kept++] = id[i];
+	ids->len = kept * sizeof(*id);
+	return 0;
 }
 
 /* Delete all stored replies of @client, because it has started a new session. */

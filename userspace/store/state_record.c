@@ -24,7 +24,7 @@ int pbft_state_get(struct pbft_store *st, u32 session, u32 index, u32 least, u32
 	}
 	rec = v.mv_data;
 	*res = (struct pbft_result){
-		.status = le32_to_cpu(rec->status),
+		.status = pbft_reply_status(rec),
 		.data = rec->data,
 		.len = v.mv_size - sizeof(*rec),
 	};

@@ -24,6 +24,7 @@
 #define PBFT_SESSION_CLUSTER_VERSION	0xffffff00u
 #define PBFT_SESSION_HOLDERS	0xffffff01u	/* see apply/results.h */
 #define PBFT_SESSION_WALL_CLOCK	0xffffff02u	/* see apply/wall_clock.h */
+#define PBFT_SESSION_RESULT_AGE	0xffffff10u	/* see apply/result_age.h */
 #define PBFT_SESSION_ORIGIN	0xffffffffu
 
 #define PBFT_STATE_NUMBERS_MAX	(3 + 2 * PBFT_N_MAX)
@@ -42,5 +43,17 @@ int pbft_state_get_numbers(struct pbft_store *st, u32 session, u32 index, u32 le
 			   u32 count);
 int pbft_state_put_numbers(struct pbft_store *st, u32 session, u32 index, const u64 *number,
 			   u32 count);
+
+/* The top bits of a stored reply's status byte have its age (apply/result_age.h). */
+#define PBFT_REPLY_AGE_SHIFT	6
+#define PBFT_REPLY_AGE_MAX	3
+
+static inline u8 pbft_reply_status(const struct pbft_reply_rec *rec)
+{
+	return le32_to_cpu(rec->status) & ((1u << PBFT_REPLY_AGE_SHIFT) - 1);
+}
+
+/* session.c: append the id of each session to @ids, as a u32, in ascending order. */
+int pbft_store_list_sessions(struct pbft_store *st, struct buf *ids);
 
 #endif /* PBFT_STORE_STATE_RECORD_H */

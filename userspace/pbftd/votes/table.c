@@ -10,6 +10,7 @@
 	VOTE(wall_clock), \
 	VOTE(lease_clock), \
 	VOTE(retention), \
+	VOTE(result_age), \
 	VOTE(sweep)
 
 #define KIND(name)	pbft_##name##_vote
