@@ -7,6 +7,7 @@
 #include "lib/util/hex.h"
 #include "services/mvcc/mvcc.h"
 #include "services/redis/redis.h"
+#include "store/files/reader_guard.h"
 #include "store/format.h"
 #include "store/offline.h"
 #include "lib/cli/output.h"
@@ -190,7 +191,9 @@ int pbft_dump_records(const struct options *o)
 	if (!isatty(STDOUT_FILENO))
 		progress_begin("reading");
 	dump_begin(&dump, o->backup ? DUMP_BACKUP : wants_json ? DUMP_JSON : DUMP_PAIRS);
-	rc = print_records(st, &dump);
+	rc = pbft_reader_guard_begin(o->db);
+	rc = rc ? pbft_store_fail(st, "start a process", -rc) : print_records(st, &dump);
+	pbft_reader_guard_end();
 	progress_end();
 	if (rc)
 		report_error("%s", st->err);

@@ -241,6 +241,9 @@ static int open_backend(struct daemon *d, struct pbft_node_config *p)
 	else
 		rc = pbft_config_error(d, p->cluster ? pbft_instance_up(p) : 0) ?:
 		     pbft_backend_kernel(&d->backend, o->instance, d->err, sizeof(d->err));
+	if (rc == -EXDEV && o->user.journal)
+		pbft_journal_file_name_owner(o->user.journal, p->cluster->cfg.cluster, d->err,
+					     sizeof(d->err));
 	if (rc)
 		return rc;
 	d->backend->daemon = d;
@@ -384,6 +387,8 @@ int pbft_daemon_open(struct daemon *d)
 		rc = open_member(d, p);
 	else
 		rc = open_replica(d);
+	if (!rc && p->own && p->self)
+		rc = pbft_config_error(d, pbft_node_keep_key(p));
 	return rc ?: pbft_tasks_begin(d, PBFT_SCOPE_MEMBER);
 }
 
@@ -532,7 +537,6 @@ void pbft_daemon_close(struct daemon *d)
 	close_replica(d);
 	pbft_tasks_end(d, PBFT_SCOPE_PROCESS);
 	pbft_listeners_close(&d->manager->listeners);
-	pbft_key_file_check(d->config, U64_MAX);
 	pbft_node_close(d->config);
 	close_state(d);
 	pbft_activity_end(d->activity);

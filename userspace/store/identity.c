@@ -5,6 +5,7 @@
 #include "identity.h"
 #include "offline.h"
 
+#define COPY_REMEDY	"; if it is a copy, move it and the journal away, and the replica fetches its state"
 /* The formats below FORMAT_MIN are read only to refuse them. */
 #define FORMAT_MIN	PBFT_FORMAT_OF(PBFT_CLUSTER_VERSION_MIN)
 #define FORMAT_MAX	PBFT_FORMAT_OF(PBFT_CLUSTER_VERSION_MAX)
@@ -117,9 +118,10 @@ int pbft_store_check_identity(struct pbft_store *st)
 		st->opts.epoch = le32_to_cpu(rec->epoch);
 		st->opts.self = le32_to_cpu(rec->self);
 	} else if (le32_to_cpu(rec->epoch) != o->epoch || le32_to_cpu(rec->self) != o->self) {
-		return pbft_store_error(st, -EINVAL, "%s: the database belongs to replica %u in epoch %u, not to replica %u in epoch %u",
+		return pbft_store_error(st, -EINVAL, "%s: the database belongs to replica %u in epoch %u, not to replica %u in epoch %u%s",
 					o->dir, le32_to_cpu(rec->self), le32_to_cpu(rec->epoch),
-					o->self, o->epoch);
+					o->self, o->epoch,
+					le32_to_cpu(rec->epoch) == o->epoch ? COPY_REMEDY : "");
 	}
 	return pbft_store_check_name(st);
 }
@@ -153,7 +155,9 @@ int pbft_store_set_epoch(struct pbft_store *st, u32 epoch, u32 self)
 	if (st->opts.epoch == epoch && st->opts.self == self)
 		return 0;
 	if (st->opts.epoch >= epoch)
-		return pbft_store_refuse(st, -EINVAL, "the database belongs to another replica, or to a later epoch");
+		return pbft_store_error(st, -EINVAL, "%s: the database belongs to replica %u in epoch %u, not to replica %u in epoch %u%s",
+					st->opts.dir, st->opts.self, st->opts.epoch, self, epoch,
+					st->opts.epoch == epoch ? COPY_REMEDY : "");
 	st->opts.epoch = epoch;
 	st->opts.self = self;
 	return pbft_store_begin(st) ?: pbft_store_write_identity(st) ?:

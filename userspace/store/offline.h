@@ -25,6 +25,8 @@
 
 /* Set @path to the journal in or next to the database's directory @dir. Is there one? */
 bool pbft_journal_beside(const char *dir, char path[PATH_MAX]);
+/* Delete the databases that were set aside. Call this when the store has a stable checkpoint. */
+void pbft_store_delete_set_aside(const struct pbft_store *st);
 /* Has the last daemon closed the database in an orderly way? */
 bool pbft_store_was_closed(struct pbft_store *st);
 /* Does a daemon hold the lock of the database in @dir? */

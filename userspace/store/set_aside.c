@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Gives up a database whose damage no fetched page can repair, so that the replica fetches the whole
- * state. The file is renamed and never deleted, because the peers' copies may be lost too.
+ * state. The file is kept until a checkpoint is stable, because the peers' copies may be lost too.
  */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -94,24 +95,34 @@ int pbft_store_unrecognized(struct pbft_store *st, const char *why)
 int pbft_store_set_aside(struct pbft_store *st, const char *why)
 {
 	const int dir = open(st->opts.dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	char name[sizeof(PBFT_DAMAGED_FILE) + 10];
-	u32 number = 0;
+	const char *name = PBFT_DAMAGED_FILE "1";
 	int rc = 0;
 
-	do
-		snprintf(name, sizeof(name), PBFT_DAMAGED_FILE "%u", ++number);
-	while (has_file(st->opts.dir, name));
-	if (dir < 0 || renameat(dir, "data.mdb", dir, name)) {
+	/* Only the earlier file can be a last copy, because this one has had no stable checkpoint. */
+	if (dir < 0 || (has_file(st->opts.dir, name) ? unlinkat(dir, "data.mdb", 0) :
+						       renameat(dir, "data.mdb", dir, name))) {
 		rc = errno;
 		pbft_log(LOG_ERR, "%s", why);
 	} else {
 		/* A backup may have the old file open, and must not share the new one's lock file. */
 		unlinkat(dir, "lock.mdb", 0);
 		unlinkat(dir, PBFT_SUSPECT_FILE, 0);
-		pbft_log(LOG_ERR, "%s; the file is now %s, and the replica fetches the whole state from its peers. Keep that file until the replica has caught up",
+		pbft_log(LOG_ERR, "%s; the replica fetches the whole state from its peers, and keeps its old database as %s until it has caught up",
 			 why, name);
 	}
 	if (dir >= 0)
 		close(dir);
 	return rc ? pbft_store_fail(st, "rename the damaged database", rc) : 0;
+}
+
+void pbft_store_delete_set_aside(const struct pbft_store *st)
+{
+	DIR *d = opendir(st->opts.dir);
+
+	for (struct dirent *e; d && (e = readdir(d));)
+		if (!strncmp(e->d_name, PBFT_DAMAGED_FILE, strlen(PBFT_DAMAGED_FILE)) &&
+		    !unlinkat(dirfd(d), e->d_name, 0))
+			pbft_log(LOG_NOTICE, "the replica has caught up, and has deleted %s", e->d_name);
+	if (d)
+		closedir(d);
 }

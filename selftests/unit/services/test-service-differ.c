@@ -26,7 +26,7 @@ static void put(struct pbft_store *st, const char *key, const char *value)
 	pbft_store_results_free(&res);
 }
 
-/* Install the state of @theirs in @ours, as after a state transfer. Return what was logged. */
+/* Install the state of @theirs in @ours, as after a state transfer. Return the log and the evidence. */
 static const char *install(struct pbft_store *ours, struct pbft_store *theirs)
 {
 	static char log[1024];
@@ -57,6 +57,16 @@ static const char *install(struct pbft_store *ours, struct pbft_store *theirs)
 	rewind(f);
 	log[fread(log, 1, sizeof(log) - 1, f)] = 0;
 	fclose(f);
+	if (strchr(log, '"'))
+		return "the log quotes data";
+	f = fopen(test_path("ours/evidence"), "r");
+	if (f) {
+		const size_t at = strlen(log);
+
+		log[at + fread(log + at, 1, sizeof(log) - 1 - at, f)] = 0;
+		fclose(f);
+		unlink(test_path("ours/evidence"));
+	}
 	if (rc)
 		diag("%s", ours->err);
 	return log;
@@ -69,30 +79,32 @@ int main(void)
 
 	test_begin();
 	ours = test_store("ours", 0);
+	ours->opts.dir = strdupa(test_path("ours"));
 	theirs = test_store("theirs", 1);
 	put(ours, "same", "1");
 	put(theirs, "same", "1");
 	put(ours, "visits", "8");
 	put(theirs, "visits", "9");
 	log = install(ours, theirs);
-	ok(!strcmp(log, "pbftd: state divergence after batch 2: key \"visits\" is \"8\" on this replica and \"9\" on the others; keys that differ: 1\n"),
-	   "the log shows a key whose value differs: %s", log);
+	ok(strstr(log, "pbftd: state divergence after batch 2; keys that differ: 1;") &&
+	   strstr(log, "key \"visits\" is \"8\" on this replica and \"9\" on the others\n"),
+	   "the evidence shows a key whose value differs: %s", log);
 	put(ours, "mine", "\x01\"");
 	put(theirs, "same", "1");
 	log = install(ours, theirs);
-	ok(strstr(log, "after batch 3: key \"mine\" is \"\\x01\\x22\" on this replica and missing on the others; keys that differ: 1\n"),
-	   "the log shows a key that exists only locally: %s", log);
+	ok(strstr(log, "after batch 3, key \"mine\" is \"\\x01\\x22\" on this replica and missing on the others\n"),
+	   "the evidence shows a key that exists only locally: %s", log);
 	put(ours, "same", "1");
 	put(theirs, "visits", NULL);
 	log = install(ours, theirs);
 	ok(strstr(log, "key \"visits\" is \"9\" on this replica and missing on the others"),
-	   "the log shows a key that the peers have deleted: %s", log);
+	   "the evidence shows a key that the peers have deleted: %s", log);
 	put(ours, "same", "1");
 	put(theirs, "same", "0123456789012345678901234567890123456789012345678901234567890123456789");
 	put(ours, "long", "0123456789012345678901234567890123456789a123456789");
 	put(theirs, "long", "0123456789012345678901234567890123456789b123456789");
 	log = install(ours, theirs);
-	ok(strstr(log, "keys that differ: 2\n") &&
+	ok(strstr(log, "keys that differ: 2;") &&
 	   (strstr(log, "key \"long\" is ...\"0123456789a123456789\" on this replica and ...\"0123456789b123456789\" on the others") ||
 	    strstr(log, "key \"same\" is \"1\" on this replica and \"0123456789012345678901234567890123456789\"... on the others")),
 	   "the log counts several differing keys and shortens long values: %s", log);

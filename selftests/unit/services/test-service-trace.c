@@ -143,7 +143,7 @@ int main(void)
 	for (i = 0; i < 4; i++)
 		answers(3, 0);
 	log = logged();
-	ok(strstr(log, "operation 1 of batch 40, client 100: the result or the writes differ from those on the other replicas; the operation is \"op 0\""),
+	ok(strstr(log, "operation 1 of batch 40, client 100: the result or the writes differ from those on the other replicas; the operation is in "),
 	   "the divergent operation is logged once two peers agree: %s", log);
 	ok(pbft_trace_deadline(&trace) == U64_MAX, "the search ends once the operation is found");
 	trace.installed = 45;

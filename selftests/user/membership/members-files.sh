@@ -42,18 +42,18 @@ cp keys/replica-3.key first.key
 { votes 0 1 2 3 && change rekey && votes 0 1 2 3; } || bail "no new epoch"
 cp keys/replica-3.key second.key
 cp first.key keys/replica-3.key
-check "a key file that is reverted to an old key is reported" \
-	logs 3 'keys/replica-3.key no longer has the key'
 halt KILL 3
 boot 3
-check "the replica comes back with the key that it has saved" votes 3
-cp second.key keys/replica-3.key
-check "the saved key is deleted when the key file is correct again" \
-	within 60 [ ! -e db.3/members/running.key ]
+check "a replica whose key file has gone back to an old key comes back" votes 3
 rm keys/replica-3.key
 halt TERM 3
 boot 3
 check "a replica whose key file was deleted just before a stop votes after a restart" votes 3
+{ change rekey && votes 0 1 2 3; } || bail "no new epoch without a key file"
+halt KILL 3
+boot 3
+check "it also keeps the key of the next epoch" votes 3
+check_is "its copy of the key is private" "$(stat -c %a db.3/members/running.key)" 600
 cp second.key keys/replica-3.key
 
 halt TERM 2

@@ -54,7 +54,7 @@ kill -9 "$(pgrep -P "$(pid_of 3)")"
 ok $? "the cluster keeps counting after one replica's service process is killed"
 check "the replica whose service process was killed exits" within 60 gone "$(pid_of 3)"
 check "the replica logs the killed service and the unanswered operation" \
-	grep -q 'the service counter was ended by a signal: Killed; it had not answered operation 1 of batch .*"visits"' log.3
+	grep -q 'the service counter was ended by a signal: Killed; it had not answered operation 1 of batch .*"evidence".*--service-memory from 1024 MB' log.3
 run 3
 n=3
 while [ $n -lt 20 ]; do
@@ -88,10 +88,10 @@ run 3
 start 1 --journal counter.1 --service exec:./wrong.py
 counted() { call visits >out && grep -q 'state at batch [0-9]* differs from that of the other replicas' log.1; }
 check "a replica that counts differently detects it" within 120 counted
-check "the diverged replica logs which key differs" within 60 grep -qE \
-	'after batch [0-9]+: key "(visits|other)" is "[0-9]+" on this replica and "[0-9]+" on the others; keys that differ: [12]' log.1
+check "the diverged replica notes which key differs" within 60 grep -qE \
+	'after batch [0-9]+, key "(visits|other)" is "[0-9]+" on this replica and "[0-9]+" on the others' db.1/evidence
 check "the diverged replica logs which operation caused the difference" within 60 grep -qE \
-	'operation 1 of batch [0-9]+, client 100: the result or the writes differ from those on the other replicas; the operation is "(visits|other)"' log.1
+	'operation 1 of batch [0-9]+, client 100: the result or the writes differ from those on the other replicas; the operation is in db.1/evidence' log.1
 check "the diverged replica reaches the state of the others" \
 	within 120 same_state "$(field 0 checkpoint)"
 

@@ -155,7 +155,8 @@ check "all replicas have the same state after the exceptions" within 120 same_st
 "$bin/pbft-kv" -c cluster.conf -k keys/client-100.key call deep >out 2>&1 &
 check "a RecursionError ends the replica" within 120 one_gone
 pids="$pids $!"
-grep -q 'the service mine has ended with status 1; it had not answered .*"deep"' "log.$ended" &&
+grep -q 'the service mine has ended with status 1; it had not answered' "log.$ended" &&
+	grep -q ' is "deep"' "db.$ended/evidence" &&
 	grep -q '^pbftd: service: RecursionError' "log.$ended"
 ok $? "the replica logs the RecursionError and the unanswered operation"
 stop_all

@@ -45,12 +45,15 @@ for wrong in value answer; do
 	done
 	caught_up
 	check "the first operation with another $wrong is named" within 120 logs \
-		'operation 1 of batch [0-9]*, client 101: the result or the writes differ from those on the other replicas; the operation is "odd"'
+		'operation 1 of batch [0-9]*, client 101: the result or the writes differ from those on the other replicas; the operation is in db.3/evidence'
+	check "that file has the operation" grep -q 'operation 1 of batch [0-9]* is "odd"' db.3/evidence
 	if [ $wrong = value ]; then
 		check "the key that differs is named" \
 			within 60 grep -q \
-			'key "odd" is "[34]" on this replica and "[12]" on the others; keys that differ: 1$' log.3
+			'key "odd" is "[34]" on this replica and "[12]" on the others$' db.3/evidence
 	fi
+	! grep odd log.3 && [ "$(stat -c %a db.3/evidence)" = 600 ]
+	ok $? "the log quotes neither, and the file is private"
 	! grep -q 'this replica diverged at operation' log.0 log.1 log.2
 	ok $? "the correct replicas log no divergence"
 	erase_all

@@ -62,13 +62,27 @@ stop 3
 recovers "the first two pages" fill 0 $((2 * page)) '\0'
 recovers "the file's length" truncate -s $((3 * page)) "$file"
 recovers "the list of tables" in_pages_of session 16 64 '\0'
-check "each of those files is kept" [ "$(copies)" = 3 ]
+run 3
+tidied() { batches 16 && [ "$(copies)" = 0 ]; }
+check "the files that were set aside are deleted once it has caught up" within 120 tidied
+stop 3
 recovers "the offsets in a leaf" in_pages_of needle-value 16 64 '\376'
 recovers "the free space in a leaf" in_pages_of needle-value 14 2 '\377'
 recovers "the number of a leaf" in_pages_of needle-value 0 8 '\377'
 recovers "the type of a leaf" in_pages_of needle-value 10 2 '\0'
 
+# Without its peers it cannot catch up, so the first file may be the last copy.
+stop 0 1 2
+rm -f "$file".damaged.*
 fill 0 $((2 * page)) '\0'
+first=$(cksum <"$file")
+for _ in 1 2; do
+	run 3
+	logs 3 ' at batch 0' && stop 3
+	fill 0 $((2 * page)) '\0'
+done
+check_is "after two failures in a row only the first file is kept" \
+	"$(cat "$file".damaged.* | cksum)" "$first"
 before=$(copies)
 run 3 --check
 within 120 gone "$(cat pid.3)"

@@ -58,22 +58,18 @@ check "nothing is wrong then" well 0
 
 # ---- files that were changed while the daemons run, after a change of the keys
 
-cp m1/r.key first.key
 agree rekey
 for m in 0 1 2 3; do logs $m 'epoch 2 begins' || bail "there is no new epoch"; done
 votes 0 1 2 3
-cp first.key m1/r.key
 echo 'Window 32' >>m2/r.conf
 sed 's/^Window *=.*/Window = 32/' "$(db 3)/members/cluster.conf" >m3/r.conf
-check "doctor reports a key file that has an old key" finds 0 key-file 'Copy members/running.key'
 check "doctor reports an invalid cluster file" finds 0 cluster-file 'Replica 2 .*members/cluster.conf'
 check "doctor reports an edited cluster file" finds 0 cluster-file 'Replica 3 .*members/cluster.conf'
-cp "$(db 1)/members/running.key" m1/r.key
 for m in 2 3; do cp "$(db $m)/members/cluster.conf" m$m/r.conf; done
-check "the advised copies cure all three" well 0
+check "the advised copies cure both" well 0
 # Root may write any file, unless it gives up that capability.
 [ "$(id -u)" != 0 ] || sed -i 's/^/setpriv --inh-caps -all --bounding-set -dac_override /' command.1
-check "the daemon starts with the restored key" restart 1
+check "the daemon starts without that capability" restart 1
 
 for file in m1/r.key "$(db 1)"; do
 	chmod u-w "$file"

@@ -22,24 +22,47 @@ static int open_to_read(const char *path, u64 *bytes, char *why, size_t why_len)
 	return rc;
 }
 
-int pbft_journal_file_epoch(const char *path, u32 *epoch, char *why, size_t why_len)
+static int peek(const char *path, struct pbft_wire_id *id, u32 *self, char *why, size_t why_len)
 {
 	u64 bytes = 0;
 	int rc, fd = open_to_read(path, &bytes, why, why_len);
 	struct pbft_journal_io io = pbft_journal_file_io_ro(&fd);
 	const char *what = "the file is empty";
-	struct pbft_wire_id id;
-	u32 self;
 
 	if (fd < 0)
 		return fd;
-	rc = bytes ? pbft_journal_peek(&io, &id, &self, &what) : -ENODATA;
+	rc = bytes ? pbft_journal_peek(&io, id, self, &what) : -ENODATA;
 	close(fd);
 	if (rc)
 		snprintf(why, why_len, "%s: %s", path, what);
-	else
+	return rc;
+}
+
+int pbft_journal_file_epoch(const char *path, u32 *epoch, char *why, size_t why_len)
+{
+	struct pbft_wire_id id;
+	u32 self;
+	const int rc = peek(path, &id, &self, why, why_len);
+
+	if (!rc)
 		*epoch = id.epoch;
 	return rc;
+}
+
+void pbft_journal_file_name_owner(const char *path, u64 cluster, char *why, size_t why_len)
+{
+	struct pbft_wire_id id;
+	u32 self;
+
+	if (peek(path, &id, &self, NULL, 0))
+		return;
+	/* Another cluster's journal may have the last copy of its writes. */
+	if (id.cluster != cluster)
+		snprintf(why, why_len, "%s is the journal of another cluster, 0x%llx: give this replica a path of its own",
+			 path, (unsigned long long)id.cluster);
+	else
+		snprintf(why, why_len, "%s is the journal of another replica, number %u of epoch %u; if it is a copy, move it and the database away, and the replica fetches its state",
+			 path, self, id.epoch);
 }
 
 static int track_has_votes(void *knows_votes, const struct pbft_record *rec)

@@ -27,6 +27,8 @@ int pbft_journal_file_begin(const char *path, const struct pbft_config *cfg,
  * replica may be using it.
  */
 bool pbft_journal_file_has_votes(const char *path, u32 epoch);
+/* A replica of @cluster has refused the journal with -EXDEV. Say in @why whose it is. */
+void pbft_journal_file_name_owner(const char *path, u64 cluster, char *why, size_t why_len);
 /* Return true if the journal is intact, and its replica has voted for no batch. */
 bool pbft_journal_file_has_no_batch(const char *path);
 

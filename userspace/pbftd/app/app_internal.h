@@ -71,6 +71,7 @@ struct pbft_app {
 	 * Meanwhile the results of new batches are collected in the other group, @open.
 	 */
 	bool answering;
+	bool caught_up;		/* the store has reached a stable checkpoint */
 	/*
 	 * A requested state transfer. It starts once the backend has been sent all pending results.
 	 */

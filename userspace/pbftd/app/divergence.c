@@ -9,6 +9,7 @@
 #include "lib/util/escape.h"
 #include "lib/util/clock.h"
 #include "lib/log/log.h"
+#include "store/evidence.h"
 #include "divergence.h"
 
 #define RETRY_INTERVAL	(200 * NSEC_PER_MSEC)
@@ -101,10 +102,13 @@ static void log_divergence(struct pbft_trace *t, const struct pbft_trace_peer *p
 	const struct pbft_traced *e = pbft_traced_from(t->st, p->seq, p->number, 0);
 	char text[PBFT_SHOWN];
 
-	if (e)
-		pbft_log(LOG_WARNING, "this replica diverged at operation %u of batch %llu, client %u: the result or the writes differ from those on the other replicas; the operation is %s",
-			 e->number, (unsigned long long)e->seq, e->client,
-			 pbft_show_bytes(text, e->text, e->len, 0));
+	if (e) {
+		pbft_store_note_evidence(t->st, "operation %u of batch %llu is %s\n", e->number,
+					 (unsigned long long)e->seq,
+					 pbft_show_bytes(text, e->text, e->len, 0));
+		pbft_log(LOG_WARNING, "this replica diverged at operation %u of batch %llu, client %u: the result or the writes differ from those on the other replicas; the operation is in %s/" PBFT_EVIDENCE_FILE,
+			 e->number, (unsigned long long)e->seq, e->client, t->st->opts.dir);
+	}
 	t->until = 0;
 }
 

@@ -12,6 +12,7 @@
 #include "node_config.h"
 
 #define CLUSTER_FILE	"cluster.conf"
+#define RUNNING_KEY	"running.key"
 #define NEXT_KEY	"next.key"
 
 struct path {
@@ -84,26 +85,19 @@ static int is_member_key(struct pbft_node_config *p, const u8 key[32])
 	return ret;
 }
 
-/*
- * Load our private key from the key file. A daemon that finds its key file overwritten saves its
- * key in running.key. If running.key exists, load it instead, unless the key file now holds the key
- * of a cluster member.
- */
+/* Load our private key from the key file or, if that has no member's key, from running.key. */
 static int load_key(struct pbft_node_config *p)
 {
-	const struct path saved = in_dir(p->dir, PBFT_RUNNING_KEY);
+	const struct path saved = in_dir(p->dir, RUNNING_KEY);
 	const struct pbft_user_opts *u = &p->o->user;
 	int ret = pbft_key_load_unshared(u->key_path, u->lax_key, p->key, p->err, sizeof(p->err));
-	struct stat sb;
 
-	p->key_file.watched = stat(u->key_path, &sb) || S_ISREG(sb.st_mode);
 	if (!p->o->db || access(saved.s, F_OK))
 		return ret;
-	p->key_file.differs = true;
 	ret = ret ? 0 : is_member_key(p, p->key);
 	if (ret)
 		return min(ret, 0);
-	pbft_log(LOG_WARNING, "the key file %s does not have the key of any cluster member: using the copy of this replica's key in %s",
+	pbft_log(LOG_NOTICE, "the key file %s does not have the key of any cluster member: using the copy of this replica's key in %s",
 		 u->key_path, saved.s);
 	return pbft_key_load(saved.s, true, p->key, p->err, sizeof(p->err));
 }
@@ -171,7 +165,7 @@ static int load_own(struct pbft_node_config *p)
 	 * now.
 	 */
 	if (!p->own && p->has_next && pbft_cluster_member(p->cluster, p->next_sign_key))
-		return pbft_node_rotate_key(p);
+		return pbft_node_rotate_key(p) ?: pbft_node_drop_key(p);
 	return 0;
 }
 
@@ -202,6 +196,13 @@ static int find_self(struct pbft_node_config *p)
 		return refuse(p, -EINVAL, "a cluster file with an [Admin] section needs a journal, which records the start of each epoch: %s",
 			      p->o->db ? "omit --journal-mode none" : "give --journal");
 	return 0;
+}
+
+bool pbft_node_has_key_file(const struct pbft_node_config *p)
+{
+	struct stat sb;
+
+	return !stat(p->o->user.key_path, &sb) && S_ISREG(sb.st_mode);
 }
 
 int pbft_node_open(struct pbft_node_config *p, const struct options *o)
@@ -377,7 +378,7 @@ struct pbft_cert *pbft_stored_cert(const char *dir, struct pbft_cert_id cert_id)
 
 /* ---- keys ------------------------------------------------------------------------------ */
 
-int pbft_node_save_key(struct pbft_node_config *p, const char *name, const u8 key[32])
+static int save_key(struct pbft_node_config *p, const char *name, const u8 key[32])
 {
 	char text[PBFT_KEY_FILE_LEN + 1];
 	int rc;
@@ -395,7 +396,7 @@ int pbft_node_make_key(struct pbft_node_config *p)
 		return 0;
 	rc = failed(p, in_dir(p->dir, NEXT_KEY).s, pbft_genkey(p->next_key)) ?:
 	     derive_sign_key(p, p->next_sign_key, p->next_key) ?:
-	     pbft_node_save_key(p, NEXT_KEY, p->next_key);
+	     save_key(p, NEXT_KEY, p->next_key);
 	p->has_next = !rc;
 	return rc;
 }
@@ -437,23 +438,43 @@ static int overwrite_file(const char *path, const u8 *key)
 	return rc;
 }
 
+static int keep_key(struct pbft_node_config *p, const u8 key[32])
+{
+	const struct path path = in_dir(p->dir, RUNNING_KEY);
+	const int rc = overwrite_file(path.s, key);
+
+	return rc == -ENOENT ? save_key(p, RUNNING_KEY, key) : failed(p, path.s, rc);
+}
+
+int pbft_node_keep_key(struct pbft_node_config *p)
+{
+	u8 kept[32];
+	const bool same = !pbft_key_load(in_dir(p->dir, RUNNING_KEY).s, true, kept, NULL, 0) &&
+			  !memcmp(kept, p->key, sizeof(kept));
+
+	explicit_bzero(kept, sizeof(kept));
+	return same ? 0 : keep_key(p, p->key);
+}
+
 int pbft_node_rotate_key(struct pbft_node_config *p)
 {
 	const char *path = p->o->user.key_path;
-	int rc = failed(p, path, overwrite_file(path, p->next_key));
+	int rc = keep_key(p, p->next_key);
 
+	if (!rc && pbft_node_has_key_file(p))
+		rc = failed(p, path, overwrite_file(path, p->next_key));
 	if (rc)
 		return rc;
 	memcpy(p->key, p->next_key, sizeof(p->key));
 	memcpy(p->sign_key, p->next_sign_key, sizeof(p->sign_key));
-	return pbft_node_shred_key(p, PBFT_RUNNING_KEY) ?: pbft_node_drop_key(p);
+	return 0;
 }
 
 /*
  * Erase and remove a key file. Overwrite it with a random key, so that a crash before the unlink
  * leaves a valid key that has never been used.
  */
-int pbft_node_shred_key(struct pbft_node_config *p, const char *name)
+static int shred_key(struct pbft_node_config *p, const char *name)
 {
 	const struct path path = in_dir(p->dir, name);
 	u8 filler[32];
@@ -467,5 +488,5 @@ int pbft_node_drop_key(struct pbft_node_config *p)
 {
 	p->has_next = false;
 	explicit_bzero(p->next_key, sizeof(p->next_key));
-	return pbft_node_shred_key(p, NEXT_KEY);
+	return shred_key(p, NEXT_KEY);
 }

@@ -5,7 +5,7 @@
  *
  * - cluster.conf: the cluster file agreed in the log, which takes precedence over that of -c
  * - next.key: the key for the next epoch, which has not been used for any vote yet
- * - running.key: the key in use, while the key file has another one (key_file.c)
+ * - running.key: the key in use, because the key file may be in memory, or be put back at boot
  * - closing.7, ...: certificates, with the signatures collected so far
  * - released: an empty file that exists while the cluster does not need this machine
  */
@@ -34,14 +34,6 @@ struct pbft_node_config {
 	/* The local address of our replica, or of a standby's client. Its family may be 0. */
 	struct sockaddr_storage listen;
 	bool no_endpoint;		/* we are a voter that cannot listen on its endpoint */
-	struct pbft_key_file {
-		/* The key file's attributes when it was last compared with the key in use. */
-		struct stat seen;
-		/* The key file is not a pipe or a device, so it can be read again. */
-		bool watched;
-		bool differs;
-		u64 check_at;
-	} key_file;
 	/* The id of the certificate that we stored last, which need not be verified again. */
 	struct pbft_cert_id held;
 	char err[PBFT_ERR_MAX];
@@ -57,6 +49,9 @@ static inline bool pbft_is_voter(const struct pbft_node_config *p)
 {
 	return p->self && p->self->id < p->cluster->n_replicas;
 }
+
+/* Is -k a regular file? It may be a pipe, or be gone. */
+bool pbft_node_has_key_file(const struct pbft_node_config *p);
 
 /* All functions that return int return 0, or -errno with an error message in p->err. */
 int pbft_node_open(struct pbft_node_config *p, const struct options *o);
@@ -91,22 +86,11 @@ bool pbft_node_cert_id_of(const struct pbft_node_config *p, const char *name,
 struct pbft_cert *pbft_stored_cert(const char *dir, struct pbft_cert_id cert_id);
 
 int pbft_node_make_key(struct pbft_node_config *p);
-/* Replace the current key with the next one. The current key is erased irrecoverably. */
+/* Replace the current key with the next one, and erase it irrecoverably. Then drop next.key. */
 int pbft_node_rotate_key(struct pbft_node_config *p);
 int pbft_node_drop_key(struct pbft_node_config *p);
-/*
- * pbft_node_save_key() stores @key in the file @name of p->dir. pbft_node_shred_key() overwrites
- * and removes that file.
- */
-int pbft_node_save_key(struct pbft_node_config *p, const char *name, const u8 key[32]);
-int pbft_node_shred_key(struct pbft_node_config *p, const char *name);
-
-/* ---- key_file.c ---------------------------------------------------------------------- */
-
-#define PBFT_RUNNING_KEY	"running.key"
-
-/* Check, at most once a second, whether the key file still holds the key in use. */
-void pbft_key_file_check(struct pbft_node_config *p, u64 now);
+/* Make sure that running.key has the key in use. */
+int pbft_node_keep_key(struct pbft_node_config *p);
 
 /* ---- given_file.c -------------------------------------------------------------------- */
 

@@ -34,8 +34,7 @@ static int have_journal(struct pbft_node_config *p, const struct pbft_config *cf
 static int may_write_key(struct pbft_node_config *p)
 {
 	const char *path = p->o->user.key_path;
-	struct stat sb;
-	int rc = stat(path, &sb) || access(path, W_OK) ? -errno : S_ISREG(sb.st_mode) ? 0 : -ESPIPE;
+	const int rc = pbft_node_has_key_file(p) && access(path, W_OK) ? -errno : 0;
 
 	if (rc)
 		snprintf(p->err, sizeof(p->err), "%s cannot be overwritten with the next key: %s", path,
@@ -113,8 +112,9 @@ static int enter_next_epoch(struct pbft_node_config *p, struct pbft_store *st,
 	if (!rc && self && self->id < next->n_replicas &&
 	    (then || (journal && pbft_journal_file_has_votes(journal, p->cluster->cfg.epoch))))
 		rc = begin_journal(p, st, s, next, self->id);
-	rc = rc ?: then ? pbft_node_rotate_key(p) : pbft_node_drop_key(p);
-	rc = rc ?: pbft_node_adopt(p, next);
+	/* next.key goes last, so that a switch can be repeated with a key file that was put back. */
+	rc = rc ?: then ? pbft_node_rotate_key(p) : 0;
+	rc = rc ?: pbft_node_adopt(p, next) ?: pbft_node_drop_key(p);
 	if (!rc)
 		pbft_log(LOG_NOTICE, "epoch %u begins after batch %llu: %u replicas, %s%s",
 			 next->cfg.epoch, (unsigned long long)le64_to_cpu(s->seq), next->cfg.n,

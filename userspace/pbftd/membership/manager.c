@@ -135,8 +135,9 @@ static int apply_changes(struct pbft_manager *s)
 	s->st->opts.file = p->cluster;
 	if (rc || !p->self)
 		return rc ?: PBFT_RESTART_REPLICA;
-	if (p->no_endpoint)
-		return 0;
+	rc = pbft_node_keep_key(p);
+	if (rc || p->no_endpoint)
+		return rc;
 	return pbft_listener_open(&s->listeners, p, p->cluster) ?: update_replica(s);
 }
 
@@ -283,7 +284,6 @@ static int run(struct pbft_task *t, u64 now)
 
 	if (!s->config.cluster)
 		return without_config(s);
-	pbft_key_file_check(&s->config, now);
 	if (s->backend && s->members.next)
 		pbft_readiness_batch(&s->member_client.readiness, s->st->head.seq, s->st->apply->time);
 	if (!s->st || (now < t->due && !s->changed && !state_changed(s) && !root_to_sign(s)))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <pbft/key.h>
 #include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -177,15 +178,30 @@ static u32 check_cluster_file(const struct pbft_self_check *c)
 	return flags;
 }
 
+static bool key_file_differs(const struct pbft_node_config *p)
+{
+	u8 key[32];
+	const bool differs = pbft_key_load(p->o->user.key_path, true, key, NULL, 0) ||
+			     memcmp(key, p->key, sizeof(key));
+
+	explicit_bzero(key, sizeof(key));
+	return differs;
+}
+
+/* A member of a cluster with administrators has a copy of its key. */
 static u32 check_key_file(const struct pbft_self_check *c)
 {
 	const struct pbft_node_config *p = &c->manager->config;
 	const struct pbft_user_opts *u = &c->o->user;
 	struct stat sb;
 
-	if (!p->cluster || !p->key_file.watched)
+	if (!p->cluster)
 		return 0;
-	if (p->key_file.differs || stat(u->key_path, &sb))
+	if (stat(u->key_path, &sb))
+		return p->own ? 0 : PBFT_DF_KEY_LOST;
+	if (!S_ISREG(sb.st_mode))
+		return 0;
+	if (!p->own && key_file_differs(p))
 		return PBFT_DF_KEY_LOST;
 	return (!u->lax_key && sb.st_mode & 077 ? PBFT_DF_KEY_EXPOSED : 0) |
 	       (pbft_has_admins(p) && access(u->key_path, W_OK) ? PBFT_DF_READ_ONLY : 0);

@@ -13,6 +13,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "lib/util/buf.h"
+#include "lib/util/escape.h"
+#include "store/evidence.h"
 #include "command.h"
 #include "exec.h"
 #include "record.h"
@@ -38,6 +40,21 @@ static struct exec *to_exec(const struct pbft_service_ops *ops)
 
 /* ---- error messages ----------------------------------------------------------------- */
 
+struct advice {
+	char s[160];
+};
+
+/* A service that has run out of memory ends like any other, or prints its runtime's complaint. */
+static struct advice memory_advice(const struct exec *x)
+{
+	struct advice a = { "" };
+
+	if (x->run.broke_off)
+		snprintf(a.s, sizeof(a.s), "; if it lacks memory, raise --service-memory from %llu MB, or give its runtime a lower limit, such as -Xmx",
+			 (unsigned long long)x->run.opts->memory >> 20);
+	return a;
+}
+
 /*
  * Set st->err to say that the service failed before it answered @op. The real cause may be a later
  * operation, because a service may buffer its answers. To find that operation, the service must be
@@ -45,20 +62,20 @@ static struct exec *to_exec(const struct pbft_service_ops *ops)
  */
 static int failed(const struct exec *x, const struct pbft_op *op)
 {
-	char text[41];
+	char text[PBFT_SHOWN];
+	/* The tool that replays a recording has no lasting database. */
+	const bool noted = op->st->opts.background;
 	int len;
-	u32 i;
 
-	for (i = 0; i < op->len && i < sizeof(text) - 1; i++) {
-		const u8 c = ((const u8 *)op->data)[i];
-
-		text[i] = c < 0x80 && isprint(c) ? c : '.';
-	}
-	text[i] = 0;
+	if (noted)
+		pbft_store_note_evidence(op->st, "operation %u of batch %llu is %s\n", op->number,
+					 (unsigned long long)x->seq,
+					 pbft_show_bytes(text, op->data, op->len, 0));
 	len = snprintf(op->st->err, sizeof(op->st->err),
-		 "the service %s %s; it had not answered operation %u of batch %llu, client %u, \"%s\"%s", x->name,
-		 x->run.why, op->number, (unsigned long long)x->seq, op->client, text,
-		 i < op->len ? "..." : "");
+		       "the service %s %s; it had not answered operation %u of batch %llu, client %u%s%s",
+		       x->name, x->run.why, op->number, (unsigned long long)x->seq, op->client,
+		       noted ? ", which the file \"" PBFT_EVIDENCE_FILE "\" beside the database quotes" : "",
+		       memory_advice(x).s);
 	if (x->restart && len < (int)sizeof(op->st->err))
 		snprintf(op->st->err + len, sizeof(op->st->err) - len,
 			 "; if all replicas exit with this error, start each with --skip %llu.%u",
@@ -428,7 +445,8 @@ int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run
 	};
 	rc = pbft_run_start(&x->run, opts) ?: hello(x);
 	if (rc)
-		snprintf(err, errlen, "the service %s %s", pbft_command_name(opts->service), x->run.why);
+		snprintf(err, errlen, "the service %s %s%s", pbft_command_name(opts->service),
+			 x->run.why, memory_advice(x).s);
 	else if (opts->record)
 		rc = pbft_recording_open(&x->record, opts->record, x->name, err, errlen);
 	if (rc) {

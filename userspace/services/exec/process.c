@@ -242,6 +242,7 @@ static int ended(struct pbft_run *r)
 	}
 	status = stop(r);
 	log_if_jit_denied();
+	r->broke_off = true;
 	if (!info.si_pid)
 		return failed(r, 0, "has closed its standard input or output");
 	r->crashed = !WIFSIGNALED(status) || WTERMSIG(status) != SIGKILL;
@@ -360,6 +361,7 @@ int pbft_run_frame(struct pbft_run *r, struct pbft_frame *f)
 	len = le32_to_cpu(le);
 	if (!len || len >= NO_FRAME) {
 		pbft_run_stop(r);
+		r->broke_off = true;
 		return failed(r, 0, "has written data that is not a frame: standard output is for frames only");
 	}
 	err = take(r, r->frame, min((size_t)len, sizeof(r->frame)), len);

@@ -39,6 +39,7 @@ struct pbft_run {
 	size_t at, len;
 	u8 frame[PBFT_FRAME_MAX];
 	bool crashed;		/* the service failed by itself, not by SIGKILL or a timeout */
+	bool broke_off;		/* it has ended, or written text in place of a frame */
 	char why[PBFT_WHY_MAX];	/* describes a failure: "has ended with status 1" */
 };
 

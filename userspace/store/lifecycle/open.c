@@ -12,6 +12,7 @@
 #include "lib/log/log.h"
 #include "lib/netlink/control_socket.h"
 #include "lib/util/clock.h"
+#include "store/evidence.h"
 #include "store/cache.h"
 #include "store/format.h"
 #include "store/offline.h"
@@ -297,7 +298,7 @@ static bool is_daemons_file(const char *name)
 		PBFT_CONTROL_FILE, PBFT_LAST_ERROR_FILE, PBFT_ACTIVITY_FILE, PBFT_LEASE_CLOCK_FILE,
 		PBFT_RETENTION_FILE, PBFT_FETCHED_FILE, PBFT_SUSPECT_FILE, PBFT_JOURNAL_FILE,
 		PBFT_CONVERTING_FILE, PBFT_UNCONVERTED_FILE, PBFT_CONVERTED_DIR,
-		PBFT_USED_CLUSTER_FILE, PBFT_JOURNAL_LINK, "lost+found",
+		PBFT_USED_CLUSTER_FILE, PBFT_JOURNAL_LINK, PBFT_EVIDENCE_FILE, "lost+found",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)

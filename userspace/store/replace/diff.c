@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Logs the keys in which our state has diverged from the peers', to help the service's author find
+ * Reports the keys in which our state has diverged from the peers', to help the service's author find
  * the cause. This runs just before state transfer replaces our state, while both are available.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include "lib/util/escape.h"
 #include "lib/log/log.h"
+#include "store/evidence.h"
 #include "store/page_reader.h"
 
 #define BEFORE	10		/* bytes of context shown before the first difference */
@@ -93,7 +94,9 @@ void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *ta
 		pbft_page_close(&ours);
 	}
 	memcpy(st->err, err, sizeof(err));
-	if (d.keys)
-		pbft_log(LOG_WARNING, "state divergence after batch %llu: %s; keys that differ: %u",
-			 (unsigned long long)seq, d.text, d.keys);
+	if (!d.keys)
+		return;
+	pbft_store_note_evidence(st, "after batch %llu, %s\n", (unsigned long long)seq, d.text);
+	pbft_log(LOG_WARNING, "state divergence after batch %llu; keys that differ: %u; the first is in %s/" PBFT_EVIDENCE_FILE,
+		 (unsigned long long)seq, d.keys, st->opts.dir);
 }

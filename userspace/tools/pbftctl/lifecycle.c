@@ -87,7 +87,12 @@ static int bring_up(const struct command *cmd, struct pbft_nl *nl, struct up_arg
 						  err, sizeof(err));
 	if (a->up.journal_fd < 0)
 		return failed(cmd, "%s", err);
-	rc = pbft_nl_up(nl, a->name, &a->up) ? set_failed(cmd, nl, a->name) : 0;
+	rc = pbft_nl_up(nl, a->name, &a->up);
+	err[0] = 0;
+	if (rc == -EXDEV)
+		pbft_journal_file_name_owner(a->journal, cfg->cluster, err, sizeof(err));
+	if (rc)
+		rc = err[0] ? failed(cmd, "%s", err) : set_failed(cmd, nl, a->name);
 	if (rc && a->default_journal[0] && was == PBFT_JOURNAL_EXISTED)
 		failed(cmd, "the journal is %s, because --journal names no other", a->journal);
 	/* The journal stays locked after close(), because the kernel holds its own reference. */

@@ -12,6 +12,7 @@
 #include "lib/cli/suggest.h"
 #include "lib/util/hex.h"
 #include "snapshot/attest.h"
+#include "store/files/reader_guard.h"
 #include "store/offline.h"
 
 #define TIMEOUT	(60 * NSEC_PER_SEC)
@@ -148,13 +149,19 @@ static int write_snapshot(struct database *db, struct pbft_store *st, bool check
 {
 	struct pbft_snap_info info;
 	char err[PBFT_ERR_MAX];
+	int rc;
 
 	if (checkpoint && !st->n_snapshots)
 		return failed(db->cmd, "%s: the database has no checkpoint: stop the replica, and save its last state",
 			      db->dir);
+	rc = pbft_reader_guard_begin(db->dir);
+	if (rc)
+		return failed(db->cmd, "cannot start a process: %s", strerror(-rc));
 	progress_begin("saving");
-	if (pbft_snap_save(st, confirmed ?: checkpoint ? st->snapshots[st->n_snapshots - 1] : NULL,
-			   &out->to, &info, err) || pbft_snap_output_commit(out, err))
+	rc = pbft_snap_save(st, confirmed ?: checkpoint ? st->snapshots[st->n_snapshots - 1] : NULL,
+			    &out->to, &info, err) ?: pbft_snap_output_commit(out, err);
+	pbft_reader_guard_end();
+	if (rc)
 		return failed(db->cmd, "%s", err);
 	print_saved(out, &info, confirmed, NULL);
 	return 0;

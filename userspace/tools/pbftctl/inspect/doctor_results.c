@@ -192,6 +192,8 @@ static const char *open_client(struct doctor *d)
 {
 	struct login *l = d->login;
 
+	if (d->split)
+		return "the replicas' states differ";
 	if (!d->v->health.works)
 		return "the cluster is stalled";
 	if (!l->key_file && !pbft_find_client_key(NULL, NULL, "", l->error, sizeof(l->error)))
