@@ -56,6 +56,22 @@ check "it also keeps the key of the next epoch" votes 3
 check_is "its copy of the key is private" "$(stat -c %a db.3/members/running.key)" 600
 cp second.key keys/replica-3.key
 
+# Machine 2 gets copies of the files of machine 1, and follows each message.
+halt TERM 1 2
+cp cluster.conf conf.2
+rm -r db.2
+cp -a db.1 db.2
+cp journal.1 journal.2
+boot 1
+boot 2
+check "a copied database is refused with a remedy" logs 2 'to replica 2 in epoch 3; if it is a copy, move it'
+rm -r db.2
+boot 2
+check "so is a copied journal" logs 2 'journal.2 is the journal of another replica, number 1 of epoch 3; if it is a copy'
+rm -r db.2 journal.2
+boot 2
+check "without both the replica votes again" votes 2
+
 halt TERM 2
 occupy 2
 boot 2

@@ -11,7 +11,7 @@ skip_without python3
 correct=$USER_TEST/Documentation/examples/counter.py
 random='int.from_bytes(__import__("os").urandom(4), "big")'
 sed -e "s/+ 1)/+ 1 + (name == b\"order\") * $random)/" \
-	-e "s/count]/b\"ok\" if name == b\"order\" else b\"%d\" % $random if name == b\"now\" else count]/" \
+	-e "s/count]/(b\"ok\" if name == b\"order\" else b\"%d\" % $random if name == b\"now\" else count)]/" \
 	"$correct" >counter.py
 chmod +x counter.py
 service=exec:$dir/counter.py
@@ -20,7 +20,7 @@ init_cluster --service "$service"
 for n in 0 1 2 3; do join_machine $n || bail "machine $n cannot join"; done
 app call visits >out || bail "the cluster does not answer: $(tail -n 1 log.0)"
 check "differing results end an operation, with the cause" \
-	exits 1 'has executed, but the results of replicas .* differ.*not deterministic' app call now
+	exits 3 'has executed, but the results of replicas .* differ.*not deterministic' app call now
 check_is "the client goes on" "$(app call visits)" 2
 
 # The membership must be in the state, which is all that the rescue keeps.
