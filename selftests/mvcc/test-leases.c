@@ -561,6 +561,16 @@ static void locks(void)
 	ok(d.err == -ETIMEDOUT, "a holder that could not renew in time gives the lock up");
 	release(&c);
 	release(&d);
+	contend(&a, "a");
+	fake_slept += SEC;
+	direct_run(200 * MS);
+	ok(!a.err && pbft_mvcc_lock_valid_until(a.lock) > fake_now + 2 * SEC,
+	   "a holder renews at once after a short suspension");
+	fake_slept += 3 * SEC;
+	ok(pbft_mvcc_lock_valid_until(a.lock) < fake_now, "a long one ends the lock's validity");
+	direct_run(200 * MS);
+	ok(a.err == -ETIMEDOUT, "and the holder is told so without waiting for its next renewal");
+	release(&a);
 	ok(!direct_records(MVCC_LEASE), "no lease is left");
 	direct_close();
 }

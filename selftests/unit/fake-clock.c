@@ -9,7 +9,7 @@ int __real_clock_gettime(clockid_t clock, struct timespec *ts);
 /* This is weak because the linker may take it for a test that uses the clock of xfer-net.c. */
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ts) __attribute__((weak));
 
-u64 fake_now;
+u64 fake_now, fake_slept;
 bool steady_clock;
 
 struct timespec steady_time(void)
@@ -28,12 +28,15 @@ struct timespec steady_time(void)
 
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ts)
 {
-	if (clock == CLOCK_MONOTONIC && steady_clock) {
+	const bool is_simulated = clock == CLOCK_MONOTONIC || clock == CLOCK_BOOTTIME;
+	const u64 now = fake_now + (clock == CLOCK_BOOTTIME ? fake_slept : 0);
+
+	if (is_simulated && steady_clock) {
 		*ts = steady_time();
 		return 0;
 	}
-	if (clock != CLOCK_MONOTONIC || !fake_now)
+	if (!is_simulated || !fake_now)
 		return __real_clock_gettime(clock, ts);
-	*ts = (struct timespec){ fake_now / NSEC_PER_SEC, fake_now % NSEC_PER_SEC };
+	*ts = (struct timespec){ now / NSEC_PER_SEC, now % NSEC_PER_SEC };
 	return 0;
 }

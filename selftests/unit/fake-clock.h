@@ -9,6 +9,8 @@
 
 /* The simulated time in nanoseconds, which the test advances. While it is 0, time is real. */
 extern u64 fake_now;
+/* The time for which the machine has been suspended, by which CLOCK_BOOTTIME is ahead. */
+extern u64 fake_slept;
 
 /*
  * Return the monotonic time without the pauses of a busy machine: it advances by at most 2 ms from

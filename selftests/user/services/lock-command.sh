@@ -61,7 +61,8 @@ check "the job ends when its supervisor is killed" alone supervisor
 printf 'trap "touch cleaned" TERM; echo $PBFT_LOCK_LEASE >lease; while :; do sleep 1 & wait; done\n' >tidy
 kv 102 lock revoked --ttl 600 sh tidy 2>revoked.err &
 holder=$!
-within 60 [ -s lease ] && kv 100 lease revoke "$(cat lease)" || bail "the lock cannot be revoked"
+within 60 [ -s lease ] || bail "the job does not begin: $(cat revoked.err)"
+kv 100 lease revoke "$(cat lease)"
 wait $holder
 [ $? = 3 ] && [ ! -e cleaned ] && grep -q 'its lease has ended' revoked.err
 ok $? "the job of a revoked lock gets no time to go on"

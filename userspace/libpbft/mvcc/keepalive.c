@@ -30,8 +30,9 @@ u64 mvcc_monotonic(u64 boot_time)
 void mvcc_task_wake_by(struct mvcc_task *t, u64 boot_time)
 {
 	const u64 now = now_ns(), boot = clock_ns(CLOCK_BOOTTIME);
+	const u64 left = max(boot_time, boot) - boot;
 
-	mvcc_task_set_timer(t, now + min(max(boot_time, boot) - boot, LOOK_EVERY - now % LOOK_EVERY));
+	mvcc_task_set_timer(t, now + min(left, LOOK_EVERY - now % LOOK_EVERY));
 }
 
 u64 mvcc_keepalive_until(const struct pbft_mvcc_keepalive *k)
