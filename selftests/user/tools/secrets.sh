@@ -45,8 +45,8 @@ ctl genkey new.key
 ctl pubkey new.key >new.pub
 check "a step refuses a private key" \
 	exits 1 'a private key was' ctl change -c cluster.conf client 200 "$(cat new.key)"
-ctl change -c cluster.conf client 200 "$(cat new.pub)" revoke 103 >change &&
-	grep -qxF "client 200 $(ctl pubkey new.key)" change && grep -qx 'revoke 103' change
+ctl change -c cluster.conf client 200 "$(cat new.pub)" revoke 103 >steps &&
+	grep -qxF "client 200 $(ctl pubkey new.key)" steps && grep -qx 'revoke 103' steps
 ok $? "a step takes the text of a public key's file"
 
 # hides COMMAND...: the command fails with a message that lacks the key
@@ -57,6 +57,7 @@ check "nor as -c" hides kv 100 -c "$secret" get first
 check "nor as PBFT_KEY" hides env PBFT_KEY="$secret" "$bin/pbft-kv" -c cluster.conf get first
 check "nor does pbftctl" hides ctl pubkey "$(cat admin.key)"
 check "nor does pbftd" hides "$bin/pbftd" -u -c cluster.conf -k "$secret" --db none
+check "not even as its cluster file" hides "$bin/pbftd" -u -c "$secret" -k admin.key --db none
 check "nor does Python" \
 	hides python -c 'import pbft, sys; pbft.Client(sys.argv[1], "")' "$secret"
 

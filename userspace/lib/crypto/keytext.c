@@ -232,7 +232,7 @@ static int load_fd(int fd, const char *path, u32 checks, u8 key[32],
 	if (!wrong && !is_exposed(fd, st.st_mode, checks))
 		return 0;
 	explicit_bzero(key, 32);
-	/* The contents come first, because the advice on the mode is wrong for another kind of file. */
+	/* The contents come first, because the advice on the mode is wrong for other files. */
 	if (!wrong)
 		return refuse_mode(path, st.st_mode, errbuf, errlen);
 	snprintf(errbuf, errlen, "%s: the private key file %s", path, wrong);

@@ -48,14 +48,19 @@ char *pbft_escape(char *out, size_t size, const void *bytes, size_t len)
 	return out;
 }
 
+/* The namespace of an open client is named after its public key. */
+static bool is_namespace(const char *word, size_t len)
+{
+	return len == strlen("open/") + PBFT_KEY_TEXT_LEN - 1 && !strncmp(word, "open/", 5);
+}
+
 bool pbft_hide_keys(char *text)
 {
 	bool any = false;
 	size_t run = 0;
 
 	for (char *at = text; *at; at++) {
-		/* A key before a slash is the public one in the namespace of an open client. */
-		if (*at == '=' && at[1] != '/' && run >= PBFT_KEY_TEXT_LEN - 1) {
+		if (*at == '=' && run >= PBFT_KEY_TEXT_LEN - 1 && !is_namespace(at - run, run)) {
 			const char *rest = at + 1;
 
 			at = stpcpy(at + 1 - PBFT_KEY_TEXT_LEN, "[a key]") - 1;

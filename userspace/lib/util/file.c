@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "escape.h"
 #include "text.h"
 #include "file.h"
 
@@ -44,6 +45,8 @@ int pbft_file_text(const char *path, size_t max, char **text, char *err, size_t 
 		snprintf(err, errlen, "%s: larger than %zu bytes", path, max);
 	else if (rc)
 		snprintf(err, errlen, "%s: %s", path, strerror(-rc));
+	if (rc == -ENOENT && errlen)
+		pbft_hide_keys(err);
 	if (rc)
 		return rc;
 	wrong = pbft_text_plain((char *)data, len);

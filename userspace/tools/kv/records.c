@@ -70,7 +70,7 @@ static bool empty(const u8 *p, size_t len)
 	return i == len && (!len || *p == '\t' || !memchr(p, '\t', len));
 }
 
-/* Dumps may have been joined, so this line can be anywhere. It counts only after the last record. */
+/* Dumps may have been joined, so this line can be anywhere. It counts only at the end. */
 static bool skip_exact_line(struct records *r, size_t len)
 {
 	if (len != strlen(EXACT_LINE) || memcmp(line, EXACT_LINE, len))
