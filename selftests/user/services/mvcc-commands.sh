@@ -185,6 +185,11 @@ kv 100 compact "$last"
 check "a watch from a compacted revision reports the revision to resume at" \
 	fails 1 "resumes at revision $last" watch a --rev 2
 
+# These keys exceed a pipe, so the listing is still going on when they are deleted.
+seq -f "listed/%0240g$tab" 1500 | kv 100 load - >out
+listed=$(kv 100 list listed/ | { read -r _ && kv 101 del --prefix listed/ && wc -l; })
+check_is "list shows one revision" "$listed" 1499
+
 stop_all
 rm -rf db.*
 start_all --service kv

@@ -210,7 +210,7 @@ static bool is_json(struct records *r)
 		return false;
 	line[len] = 0;
 	text += strspn(text, " \r\n");
-	return *text == '{' && text[strcspn(text, "\t\r\n")] != '\t';
+	return *text == '{' && text[strcspn(text, "\t\n")] != '\t';
 }
 
 bool records_open(struct records *r, const char *path, enum records_kind kind, struct tool *t)

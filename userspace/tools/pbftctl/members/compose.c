@@ -227,7 +227,7 @@ static int add(struct composer *w, const char *word, const char *next)
 		return EXIT_FAILED;
 	/* A word with several tokens, or with a comment, is text of the change as it stands. */
 	if (argument != ARG_PREFIX && word[strcspn(word, " \t\n\v\f\r#")] &&
-	    !pbft_key_from_text((u8[32]){ 0 }, word))
+	    !pbft_key_from_text((u8[32]) { 0 }, word))
 		return add_word(w, word);
 	switch (argument) {
 	case ARG_STEP:
