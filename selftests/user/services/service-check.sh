@@ -64,7 +64,7 @@ fi
 sed 's/^ask() .*/&\nseen = 0/; s/^        count = .*/        seen += 1\n        count = b"%d" % seen/' "$counter" >memory.py
 chmod +x memory.py
 check "memory that outlives an operation is detected" verdict exec:./memory.py 1 \
-	'^operation 1 of batch [0-9]+, client 100: key "others" is "2" in one process and "1" in another'
+	'^operation 1 of batch [0-9]+, client 100, "others": key "others" is "2" in one process and "1" in another'
 sed 's/^from sys/import os\n&/; s/b"=.0"/b"=" + bytes(["HOME" in os.environ])/' "$counter" >refuse.py
 sed 's/^from sys/import os\n&/; s/count]/b"%d" % os.getpid()]/' "$counter" >result.py
 sed 's/^from sys/import os\n&/; s/len(name)) + name/5) + b"%5d" % (os.getpid() % 99999)/' "$counter" >key.py

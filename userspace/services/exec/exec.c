@@ -8,7 +8,6 @@
  * Any other failure of the service stops this replica. Refusing the operation would be unsafe then,
  * because a replica with more time or memory may have executed it.
  */
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,19 +62,19 @@ static struct advice memory_advice(const struct exec *x)
 static int failed(const struct exec *x, const struct pbft_op *op)
 {
 	char text[PBFT_SHOWN];
-	/* The tool that replays a recording has no lasting database. */
-	const bool noted = op->st->opts.background;
+	const char *op_text = pbft_show_bytes(text, op->data, op->len, 0);
 	int len;
 
-	if (noted)
+	/* The daemon's message goes to its log. That of a tool goes to the owner of the data. */
+	if (op->st->opts.background) {
 		pbft_store_note_evidence(op->st, "operation %u of batch %llu is %s\n", op->number,
-					 (unsigned long long)x->seq,
-					 pbft_show_bytes(text, op->data, op->len, 0));
+					 (unsigned long long)x->seq, op_text);
+		op_text = "which the file \"" PBFT_EVIDENCE_FILE "\" beside the database quotes";
+	}
 	len = snprintf(op->st->err, sizeof(op->st->err),
-		       "the service %s %s; it had not answered operation %u of batch %llu, client %u%s%s",
+		       "the service %s %s; it had not answered operation %u of batch %llu, client %u, %s%s",
 		       x->name, x->run.why, op->number, (unsigned long long)x->seq, op->client,
-		       noted ? ", which the file \"" PBFT_EVIDENCE_FILE "\" beside the database quotes" : "",
-		       memory_advice(x).s);
+		       op_text, memory_advice(x).s);
 	if (x->restart && len < (int)sizeof(op->st->err))
 		snprintf(op->st->err + len, sizeof(op->st->err) - len,
 			 "; if all replicas exit with this error, start each with --skip %llu.%u",
