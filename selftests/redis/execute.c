@@ -10,16 +10,19 @@
 
 struct pbft_store *test_db;
 u64 test_now = 1000000000000;
+s64 test_primary_lead;
+bool test_without_clock;
 int test_undo_mode;
 
 static struct pbft_store_results res;
 
 void test_redis_open(const char *name)
 {
-	static const struct pbft_voters voters = { .n = 4 };
+	static struct pbft_voters voters;
 	struct pbft_store_opts opts = {
 		.dir = test_path(name), .cluster = TEST_CLUSTER, .epoch = 1,
-		.service = &pbft_service_redis, .map_size = 1u << 26, .voters = &voters,
+		.service = &pbft_service_redis, .map_size = 1u << 26,
+		.voters = pbft_voters_init(&voters, &(struct pbft_config){ .n = 4, .f = 1 }),
 	};
 	char err[PBFT_ERR_MAX] = "";
 
@@ -118,7 +121,9 @@ static int apply(const struct pbft_log_head *head, const struct pbft_store_req *
 
 static struct test_result run_as(u32 client, const void *op, u32 len)
 {
-	struct pbft_log_head head = { .seq = test_db->head.seq + 1, .time = test_now * 1000000 };
+	struct pbft_log_head head = {
+		.seq = test_db->head.seq + 1, .time = (test_now + test_primary_lead) * 1000000,
+	};
 	struct pbft_store_req req = { client, head.seq, 1, op, len };
 	struct test_result r = { 0 };
 
@@ -137,12 +142,21 @@ static struct test_result run_as(u32 client, const void *op, u32 len)
 
 struct test_result test_run(const void *op, u32 len)
 {
-	return run_as(100, op, len);
+	static u8 timed[PBFT_OP_MAX] = { PBFT_REDIS_CLOCK_OP };
+
+	if (test_without_clock || !len || *(const u8 *)op != PBFT_REDIS_OP ||
+	    len > sizeof(timed) - PBFT_REDIS_CLOCK_LEN || !pbft_state_has(test_db, EXACT_REDIS))
+		return run_as(100, op, len);
+	memcpy(timed + 1, &(__le64){ cpu_to_le64(test_now) }, sizeof(__le64));
+	memcpy(timed + PBFT_REDIS_CLOCK_LEN, op, len);
+	return run_as(100, timed, PBFT_REDIS_CLOCK_LEN + len);
 }
 
 struct test_result test_sweep(u32 voter)
 {
-	const struct pbft_voter_op op = { .magic = "\0pbftsw\1" };
+	const struct pbft_voter_op op = {
+		.magic = "\0pbftsw\1", .value = cpu_to_le64(test_now * 1000000),
+	};
 
 	return run_as(pbft_limit_id(test_db->opts.epoch, voter), &op, sizeof(op));
 }

@@ -7,7 +7,10 @@
 #include "../unit/kvstore.h"
 
 extern struct pbft_store *test_db;
-extern u64 test_now;		/* agreed time of the next batch, ms since 1970 */
+extern u64 test_now;		/* the time of the next batch, ms since 1970 */
+/* The primary's clock is this many ms ahead of test_now, which the gateway and the voters have. */
+extern s64 test_primary_lead;
+extern bool test_without_clock;	/* operations lack the gateway's clock at every version */
 /*
  * If 1, each batch is executed tentatively, undone and executed again. If 2, it is executed
  * tentatively, rolled back temporarily (pbft_tentative_suspend()) and then confirmed.

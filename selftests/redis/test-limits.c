@@ -60,7 +60,9 @@ static void test_watch(void)
 {
 	static const char *const changes[] = {
 		"SET a 2", "EXPIRE a 100", "DEL a", "HSET a b 1", "HINCRBY a b 0", "DEL a",
-		"RPUSH a 1", "LSET a 0 1", "RENAME a b", "RENAME b a", "DEL a",
+		"RPUSH a 1", "LSET a 0 1", "LTRIM a 0 -1", "RENAME a b", "RENAME b a", "DEL a",
+		"SET a 1", "SET a 1", "EXPIRE a 100", "EXPIRE a 100", "PERSIST a",
+		"MSET a 1 a 1", "DEL a",
 	};
 	struct test_result r;
 	u8 marks[128];
@@ -142,9 +144,9 @@ static void test_limits(void)
 	ok(redis_returns("LTRIM l 19990 -1", "+OK") && redis_returns("LLEN l", ":10") &&
 		   redis_returns("DEL l m", ":2"),
 	   "a large list can be trimmed and deleted");
-	for (i = 0; i < 2000 && test_db->used > 100; i++)
+	for (i = 0; i < 2000 && test_db->used > 500; i++)
 		redis_returns("PING", "+PONG");
-	ok(test_db->used < 100,
+	ok(test_db->used < 500,
 	   "later operations free the remains of a deleted list (%u operations)", i);
 	ok(redis_returns("SET ~241 1", "-ERR a key has at most 240 bytes") &&
 		   redis_returns("SET ~240 1", "+OK") &&
@@ -180,8 +182,8 @@ static void test_work(void)
 	for (i = 0; i < 1000; i++)
 		test_op_add(&op, "WATCH big big2 big big2");
 	r = test_run(op.b, op.len);
-	ok(head_is(&r, 0, 16384 / 59 / 4),
-	   "an operation with 1000 WATCHes of large values is cut short");
+	ok(!r.status && r.data[1] + 256 * r.data[2] < 1000,
+	   "an operation with 1000 WATCHes is cut short");
 	for (i = 0; i < 2000; i++) {
 		snprintf(line, sizeof(line), "SET %0200u 1", i);
 		if (!redis_returns(line, "+OK"))
@@ -197,12 +199,7 @@ static void test_work(void)
 	r = test_run(op.b, op.len);
 	ok(head_is(&r, 0, 2) || head_is(&r, 0, 1),
 	   "an operation with 200 SCANs of a slow pattern is cut short after %u", r.data[1]);
-	r = run(0, NULL, 0, (const char *const[]){ "FLUSHALL \"\"", NULL });
-	ok(head_is(&r, 0, 1) && r.len > 200,
-	   "a partial FLUSHALL returns the key at which to continue");
-	for (i = 0; i < 40; i++)
-		run(0, NULL, 0, (const char *const[]){ "FLUSHALL \"\"", NULL });
-	ok(redis_returns("DBSIZE", ":0"), "repeated FLUSHALLs delete all keys");
+	ok(redis_returns("FLUSHALL \"\";DBSIZE", "$-1 :0"), "one FLUSHALL deletes all keys");
 }
 
 /* ---- malformed operations ---- */

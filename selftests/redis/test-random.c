@@ -11,6 +11,7 @@
 #include "execute.h"
 #include "lib/ops/cluster_versions.h"
 #include "lib/ops/kv.h"
+#include "services/redis/redis.h"
 
 static struct pbft_store *db[2];
 static u32 done[256];		/* number of operations with each status */
@@ -145,26 +146,32 @@ static void print_left(void)
 }
 
 /*
- * After FLUSHALL only the service's record of counts may remain. That record takes 8 bytes of
- * overhead, a 2-byte key and two 8-byte numbers.
+ * After FLUSHALL only the service's records about the generation, the journal of KEYS and the
+ * watched keys may remain. They all begin with a zero byte and a type from REDIS_SHARED on.
  */
 static void test_nothing_left(void)
 {
-	static struct test_op op;
-	u32 i;
+	struct pbft_op op = { .st = db[0] };
+	struct pbft_pairs pairs;
+	u32 left = 0;
+	MDB_val k, v;
 
 	test_db = db[0];
 	test_undo_mode = 0;
-	for (i = 0; i < 10000 && test_db->used > 8 + 2 + 16; i++) {
-		test_op_begin(&op, 0, NULL, 0);
-		test_op_add(&op, "FLUSHALL \"\"");
-		if (test_run(op.b, op.len).err)
-			break;
+	ok(redis_returns("FLUSHALL \"\";DBSIZE", "$-1 :0"), "FLUSHALL leaves no key");
+	for (u32 i = 0; i < 1000 && *test_sweep(i % 4).data; i++)
+		;
+	if (pbft_pairs_start(&op, &pairs, "", 0, "", 0))
+		exit(1);
+	while (pbft_pairs_next(&pairs, &k, &v) > 0) {
+		const u8 *s = k.mv_data;
+
+		left += k.mv_size < 2 || s[0] || s[1] < REDIS_SHARED || s[1] >= REDIS_LATER;
 	}
-	if (test_db->used != 8 + 2 + 16)
+	pbft_pairs_end(&pairs);
+	if (left)
 		print_left();
-	ok(test_db->used == 8 + 2 + 16 && redis_returns("DBSIZE", ":0"),
-	   "when all keys are gone, nothing is left");
+	ok(!left, "when all keys are gone, nothing is left");
 }
 
 int main(void)

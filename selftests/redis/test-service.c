@@ -32,7 +32,7 @@ static void test_strings(void)
 	      { "SET a 2 NX", "$-1" }, { "SET b 2 XX", "$-1" }, { "SET a 2 XX GET", "$1 1" },
 	      { "SET b 3 NX GET", "$-1" }, { "MGET a b none", "*3 $1 2 $1 3 $-1" },
 	      { "SET a 1 NX XX", "-ERR syntax error" }, { "SET a 1 EX", "-ERR syntax error" },
-	      { "SET a 1 EX 1 PX 1", "-ERR syntax error" },
+	      { "SET a 1 EX 1 PX 1", "-ERR syntax error" }, { "SET a 2 EX x EX 9", "+OK" },
 	      { "SET a 1 EX 1 KEEPTTL", "-ERR syntax error" },
 	      { "SET a 1 EX 0", "-ERR invalid expire time in 'set' command" },
 	      { "SET a 1 EX 9223372036854775807", "-ERR invalid expire time in 'set' command" },
@@ -161,7 +161,8 @@ static void test_expiry(void)
 	ok(redis_returns("EXISTS a b", ":2"),
 	   "a key still exists in the last millisecond of its TTL");
 	test_now++;
-	ok(redis_returns("GET a", "$-1") && redis_returns("DBSIZE", ":0"),
+	ok(redis_returns("GET a", "$-1") && !test_sweep(0).status && !test_sweep(1).status &&
+	   redis_returns("DBSIZE", ":0"),
 	   "expired keys are removed, including those that are not accessed");
 }
 

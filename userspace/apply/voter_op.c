@@ -16,23 +16,33 @@ bool pbft_apply_is_limit_client(const struct pbft_store *st, u32 client)
 				 !st->opts.uses_limit_ids;
 }
 
-int pbft_voter_op_execute(struct pbft_op *op)
+bool pbft_ballot_of(const struct pbft_op *op, struct pbft_ballot *b)
 {
 	const struct pbft_store *st = op->st;
 	const struct pbft_cluster *members = st->members.now;
 	const struct pbft_voter_op *m = op->data;
-	struct pbft_ballot b = {
+
+	*b = (struct pbft_ballot){
 		.voters = members ? PBFT_VOTERS(&members->cfg) : st->opts.voters,
 		.epoch = members ? members->cfg.epoch : st->opts.epoch,
 		.voter = op->client % PBFT_N_MAX,
 	};
+	if (!b->voters || b->voter >= b->voters->n ||
+	    op->client != pbft_limit_id(b->epoch, b->voter) || op->len != sizeof(*m))
+		return false;
+	b->value = le64_to_cpu(m->value);
+	return true;
+}
 
-	if (!b.voters || b.voter >= b.voters->n || op->client != pbft_limit_id(b.epoch, b.voter) ||
-	    op->len != sizeof(*m))
+int pbft_voter_op_execute(struct pbft_op *op)
+{
+	const struct pbft_store *st = op->st;
+	struct pbft_ballot b;
+
+	if (!pbft_ballot_of(op, &b))
 		return pbft_vote_refuse(op);
 	if (!st->apply->execute_vote)
 		return pbft_store_error(op->st, -EOPNOTSUPP, "this program cannot execute a voter's vote");
-	b.value = le64_to_cpu(m->value);
 	return st->apply->execute_vote(op, &b);
 }
 

@@ -90,22 +90,14 @@ static bool has_service(struct pbft_store *st, const struct pbft_service_ops *s)
 	       name.mv_size == strlen(s->name) && !memcmp(name.mv_data, s->name, name.mv_size);
 }
 
-/* Dump a key of the service redis as clients see it. Skip the service's internal records. */
-static int print_redis_record(struct pbft_store *st, struct dump *dump, const MDB_val *name,
+/* Dump a key of the service redis as clients see it. */
+static int print_redis_record(struct redis *r, struct dump *dump, const MDB_val *name,
 			      const MDB_val *value)
 {
-	struct pbft_op op = { .st = st, .time = min(st->head.time, clock_ns(CLOCK_REALTIME)) };
-	struct redis r = { .op = &op, .now = op.time / 1000000 };
-	const u8 *s = name->mv_data;
 	struct redis_str key;
 	struct redis_key k;
-	int rc;
+	const int rc = redis_peek(r, name->mv_data, name->mv_size, &k);
 
-	if (name->mv_size > 1 && !s[0] && s[1] >= REDIS_RECORD)
-		return 0;
-	if (name->mv_size > REDIS_NAME_MAX)
-		return pbft_store_damaged(st, "a key is too long");
-	rc = redis_peek(&r, s, name->mv_size, &k);
 	if (rc || !k.exists)
 		return rc;
 	key = redis_key_name(&k);
@@ -118,6 +110,24 @@ static int print_redis_record(struct pbft_store *st, struct dump *dump, const MD
 		dump_incomplete(dump, key.s, key.len, DUMP_REDIS_EXPIRY);
 	dump_record(dump, key.s, key.len, value->mv_data, value->mv_size);
 	return 0;
+}
+
+static int print_redis_records(struct pbft_store *st, struct dump *dump)
+{
+	struct pbft_op op = { .st = st, .time = min(st->head.time, clock_ns(CLOCK_REALTIME)) };
+	struct redis r = { .op = &op, .exact = true, .now = op.time / 1000000 };
+	struct redis_walk w;
+	MDB_val name, value;
+	bool more = true;
+	int rc = redis_load_generation(&r) ?: redis_walk_start(&r, &w, "", 0, "", 0);
+
+	if (rc)
+		return rc;
+	while (!rc && more && pbft_output_ok())
+		rc = redis_walk_next(&w, &name, &value, &more) ?:
+		     more ? print_redis_record(&r, dump, &name, &value) : 0;
+	redis_walk_end(&w);
+	return rc;
 }
 
 static int print_mvcc_record(struct mvcc *m, struct dump *dump, struct pbft_slice key,
@@ -159,22 +169,18 @@ static int print_records(struct pbft_store *st, struct dump *dump)
 	int err = pbft_store_begin(st) ?: pbft_store_check_complete(st), rc;
 	MDB_cursor *cur;
 	MDB_val k, v;
-	bool redis;
 
 	if (err)
 		return err;
 	if (has_service(st, &pbft_service_mvcc))
 		return print_mvcc_records(st, dump);
-	redis = has_service(st, &pbft_service_redis);
+	if (has_service(st, &pbft_service_redis))
+		return print_redis_records(st, dump);
 	rc = mdb_cursor_open(st->txn, st->kv, &cur);
 	if (rc)
 		return pbft_store_fail(st, "read the records", rc);
-	while (!err && pbft_output_ok() && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
-		if (redis)
-			err = print_redis_record(st, dump, &k, &v);
-		else
-			dump_record(dump, k.mv_data, k.mv_size, v.mv_data, v.mv_size);
-	}
+	while (pbft_output_ok() && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT)))
+		dump_record(dump, k.mv_data, k.mv_size, v.mv_data, v.mv_size);
 	mdb_cursor_close(cur);
 	return rc && rc != MDB_NOTFOUND ? pbft_store_fail(st, "read the records", rc) : err;
 }

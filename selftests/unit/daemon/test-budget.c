@@ -320,7 +320,7 @@ static void test_shared_memory(void)
 	}
 	ok(rq_store->committed, "large writes are committed without waiting for a checkpoint");
 	used = rq_store->used;
-	rq_time = 10000000000;
+	rq_time = 100000000000;	/* more than ClockSkew later, so that no sweep has to confirm it */
 	ok(!is_busy(OTHER, rq_packed(rq_echo(1), 64)) && rq_store->used < used &&
 	   used - rq_store->used < PBFT_CLEANUP_BYTES + 2 * MIB,
 	   "a batch removes a bounded amount of expired data");

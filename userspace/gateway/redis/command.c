@@ -35,30 +35,31 @@ struct command {
 		QUEUED,		/* queued until EXEC, at which the replicas execute it */
 		AT_ONCE,
 	} within;
+	bool has_data;		/* it reads or writes keys */
 };
 
 static const struct command local[] = {
-	{ "auth", -2, local_auth, REFUSED },
-	{ "client", -2, local_client, REFUSED },
-	{ "command", -1, local_command, REFUSED },
-	{ "config", -2, local_config, REFUSED },
-	{ "discard", 1, multi_discard, AT_ONCE },
-	{ "echo", 2, local_echo, QUEUED },
-	{ "exec", 1, multi_exec, AT_ONCE },
-	{ "flushall", -1, scan_flush, REFUSED },
-	{ "flushdb", -1, scan_flush, REFUSED },
-	{ "hello", -1, local_hello, REFUSED },
-	{ "hscan", -3, scan_hscan, REFUSED },
-	{ "info", -1, info_info, REFUSED },
-	{ "keys", 2, scan_keys, REFUSED },
-	{ "multi", 1, multi_begin, AT_ONCE },
-	{ "ping", -1, local_ping, QUEUED },
-	{ "quit", -1, local_quit, AT_ONCE },
-	{ "reset", 1, local_reset, AT_ONCE },
-	{ "scan", -2, scan_scan, REFUSED },
-	{ "select", 2, local_select, REFUSED },
-	{ "unwatch", 1, multi_unwatch, REFUSED },
-	{ "watch", -2, multi_watch, AT_ONCE },
+	{ "auth", -2, local_auth, REFUSED, false },
+	{ "client", -2, local_client, REFUSED, false },
+	{ "command", -1, local_command, REFUSED, false },
+	{ "config", -2, local_config, REFUSED, false },
+	{ "discard", 1, multi_discard, AT_ONCE, false },
+	{ "echo", 2, local_echo, QUEUED, false },
+	{ "exec", 1, multi_exec, AT_ONCE, false },
+	{ "flushall", -1, scan_flush, REFUSED, true },
+	{ "flushdb", -1, scan_flush, REFUSED, true },
+	{ "hello", -1, local_hello, REFUSED, false },
+	{ "hscan", -3, scan_hscan, REFUSED, true },
+	{ "info", -1, info_info, REFUSED, false },
+	{ "keys", 2, keys_keys, REFUSED, true },
+	{ "multi", 1, multi_begin, AT_ONCE, false },
+	{ "ping", -1, local_ping, QUEUED, false },
+	{ "quit", -1, local_quit, AT_ONCE, false },
+	{ "reset", 1, local_reset, AT_ONCE, false },
+	{ "scan", -2, scan_scan, REFUSED, true },
+	{ "select", 2, local_select, REFUSED, false },
+	{ "unwatch", 1, multi_unwatch, REFUSED, false },
+	{ "watch", -2, multi_watch, AT_ONCE, true },
 };
 
 struct remote {
@@ -147,6 +148,15 @@ static bool too_large(struct conn *c)
 	return true;
 }
 
+/* Some clients go on after a refused SELECT, with commands that are not meant for database 0. */
+static bool wrong_database(struct conn *c)
+{
+	if (!may_refuse(c))
+		return false;
+	reply_error(c, "ERR this connection has asked for another database, but there is only database 0: send SELECT 0 to use that");
+	return true;
+}
+
 /*
  * Does the command look like part of an HTTP request? A malicious web page can make a browser send
  * commands to this port, but only after an HTTP header.
@@ -160,12 +170,15 @@ static bool run_local(struct conn *c, const struct command *cmd)
 {
 	if (!arity_ok(c, cmd->arity))
 		return wrong_arity(c, cmd->name);
+	if (c->elsewhere && cmd->has_data)
+		return wrong_database(c);
 	if (c->n)
 		return false;
 	if (c->multi && cmd->within == QUEUED) {
 		multi_queue(c);
 	} else if (c->multi && cmd->within == REFUSED) {
 		c->broken = true;
+		c->elsewhere |= cmd->run == local_select && !command_is(c, 1, "0");
 		reply_error(c, "ERR '%s' is not possible within MULTI", cmd->name);
 	} else {
 		cmd->run(c);
@@ -192,12 +205,16 @@ bool command_take(struct conn *c)
 		return unknown(c);
 	if (!arity_ok(c, r->arity))
 		return wrong_arity(c, r->name);
+	if (c->elsewhere && !command_is(c, 0, "time"))
+		return wrong_database(c);
 	if (c->multi) {
 		multi_queue(c);
 		return true;
 	}
-	if (op_add(c, &c->resp.command, !r->reads))
+	if (op_add(c, &c->resp.command, !r->reads)) {
+		c->needs_clock |= !strcmp(r->name, "ttl") || !strcmp(r->name, "pttl");
 		return true;
+	}
 	if (c->n)
 		/*
 		 * The command does not fit in this operation, so it waits for the next operation.

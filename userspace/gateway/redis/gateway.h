@@ -45,6 +45,7 @@ struct conn {
 	uint64_t close_at;	/* the output is shut down, and the peer has until then to close */
 	uint64_t id;
 	char name[64];
+	bool elsewhere;		/* the client has asked for a database other than 0 */
 	int proto;		/* RESP version: 2 or 3 */
 	/* @readable: the socket may have input. @ended: the client has sent EOF. */
 	bool readable, ended;
@@ -71,6 +72,7 @@ struct conn {
 	struct buf op;
 	uint32_t n;		/* number of commands in @op */
 	bool writes, atomic;
+	bool needs_clock, has_clock;	/* @op should carry our clock; it was sent with it */
 	bool optional;		/* if @op fails or takes OUTAGE_TIME, @answer is called with NULL */
 	bool busy;		/* @op is outstanding, or waits for room in the request window */
 	uint64_t since;
@@ -82,10 +84,11 @@ struct conn {
 	uint32_t queued;
 	struct buf marks;
 	bool changed;		/* a watched key has changed */
+	uint32_t unwatched;	/* WATCH commands that have not succeeded, and so abort EXEC */
 
-	/* The state of a KEYS command, which collects its keys over several operations (scan.c). */
+	/* The state of a KEYS command, which collects its keys over several operations (keys.c). */
 	struct buf found;
-	uint32_t count;
+	uint32_t count, restarts;
 	uint8_t pattern[256];
 	uint32_t pattern_len;
 };
@@ -93,6 +96,7 @@ struct conn {
 struct gateway {
 	struct pbft_client *client;
 	uint64_t timeout;	/* time limit for one operation, in ns */
+	uint64_t no_clock_until;	/* the cluster is below version 7, and takes no clock */
 	int epoll;
 	uint64_t next_id;
 	uint32_t conns, conns_max;
@@ -146,12 +150,8 @@ void reply_nil(struct conn *c);
  * it does not fit.
  */
 bool op_add(struct conn *c, const struct buf *command, bool writes);
-/* One argument of a command that the gateway builds itself and passes to op_add_tokens(). */
-struct token {
-	const void *s;
-	uint32_t len;
-};
-
+/* Return the bytes that the connection's next operation has for commands. */
+size_t op_room(const struct conn *c);
 void op_add_tokens(struct conn *c, const struct token *tokens, uint32_t count, bool writes);
 void op_send(struct conn *c, answer_fn answer);
 /*
@@ -225,7 +225,12 @@ void multi_queue(struct conn *c);
 
 void scan_scan(struct conn *c);
 void scan_hscan(struct conn *c);
-void scan_keys(struct conn *c);
 void scan_flush(struct conn *c);
+/* Forward an error from the replicas, and report any other unexpected result as an error. */
+void scan_unexpected(struct conn *c, const struct answer *a);
+
+/* ---- keys.c ---------------------------------------------------------------------- */
+
+void keys_keys(struct conn *c);
 
 #endif /* PBFT_GATEWAY_REDIS_GATEWAY_H */

@@ -37,10 +37,11 @@ void local_echo(struct conn *c)
 
 void local_select(struct conn *c)
 {
-	if (command_is(c, 1, "0"))
-		reply_ok(c);
-	else
+	c->elsewhere = !command_is(c, 1, "0");
+	if (c->elsewhere)
 		reply_error(c, "ERR DB index is out of range: there is only database 0");
+	else
+		reply_ok(c);
 }
 
 void local_quit(struct conn *c)
@@ -52,6 +53,7 @@ void local_quit(struct conn *c)
 void local_reset(struct conn *c)
 {
 	multi_end(c);
+	c->elsewhere = false;
 	c->proto = 2;
 	c->name[0] = 0;
 	buf_printf(&c->out, "+RESET\r\n");

@@ -12,6 +12,7 @@ void multi_end(struct conn *c)
 	c->multi = false;
 	c->broken = false;
 	c->changed = false;
+	c->unwatched = 0;
 	c->queued = 0;
 	buf_reset(&c->queue);
 	buf_reset(&c->marks);
@@ -29,7 +30,7 @@ void multi_begin(struct conn *c)
 
 void multi_queue(struct conn *c)
 {
-	if (c->queue.len + c->resp.command.len + c->marks.len + 6 > PBFT_OP_MAX) {
+	if (c->queue.len + c->resp.command.len > op_room(c)) {
 		c->broken = true;
 		reply_error(c, "ERR the commands of a transaction have at most 60 KiB together");
 		return;
@@ -68,6 +69,16 @@ static void executed(struct conn *c, const struct answer *a)
 	c->changed = false;
 }
 
+static void checked(struct conn *c, const struct answer *a)
+{
+	if (a->done)
+		buf_printf(&c->out, "*0\r\n");
+	else
+		reply_none(c);
+	c->n = 0;
+	c->changed = false;
+}
+
 void multi_exec(struct conn *c)
 {
 	const uint32_t queued = c->queued;
@@ -76,16 +87,20 @@ void multi_exec(struct conn *c)
 		reply_error(c, "ERR EXEC without MULTI");
 	} else if (c->broken || c->queue.lost) {
 		reply_error(c, "EXECABORT Transaction discarded because of previous errors.");
-	} else if (c->changed) {
+	} else if (c->changed || c->unwatched) {
 		reply_none(c);
-	} else if (!queued) {
+	} else if (!queued && !c->marks.len) {
 		buf_printf(&c->out, "*0\r\n");
 	} else {
-		op_add(c, &c->queue, true);
-		c->n = queued;
+		/* An empty transaction is aborted like any other, so the replicas must see it. */
+		if (queued)
+			op_add(c, &c->queue, true);
+		else
+			op_add_tokens(c, &(struct token){ "ping", 4 }, 1, true);
+		c->n = queued ?: 1;
 		c->atomic = true;
 		multi_end(c);
-		op_send(c, executed);
+		op_send(c, queued ? executed : checked);
 		return;
 	}
 	if (c->multi)
@@ -123,7 +138,7 @@ static void watched(struct conn *c, const struct answer *a)
 		return;
 	}
 	/* Take the key names from the WATCH command that is still in c->op: skip the header. */
-	at = 2 + 4 + c->marks.len;
+	at = PBFT_OP_MAX - op_room(c);
 	at += 4 + 4 + 5;	/* skip the argument count and the string "watch" */
 	for (p = p ? p + 1 : end; next_mark(&p, end, &mark); ) {
 		if (!resp_arg(&c->op, &at, &key, &len))
@@ -132,6 +147,7 @@ static void watched(struct conn *c, const struct answer *a)
 		buf_add(&c->marks, mark, PBFT_REDIS_MARK);
 	}
 	if (c->marks.len <= MARKS_MAX && !c->marks.lost) {
+		c->unwatched--;
 		buf_printf(&c->out, "+OK\r\n");
 		return;
 	}
@@ -141,9 +157,12 @@ static void watched(struct conn *c, const struct answer *a)
 
 void multi_watch(struct conn *c)
 {
-	if (c->multi)
+	if (c->multi) {
 		reply_error(c, "ERR WATCH inside MULTI is not allowed");
-	else if (!op_add(c, &c->resp.command, false))
+		return;
+	}
+	c->unwatched++;
+	if (!op_add(c, &c->resp.command, true))
 		reply_error(c, "ERR too many keys are watched");
 	else
 		op_send(c, watched);

@@ -3,6 +3,7 @@
  * Packs Redis commands into operations for the cluster, and submits them. lib/ops/redis_commands.h
  * defines the format.
  */
+#include <asm/byteorder.h>
 #include <errno.h>
 #include <pbft/kv.h>
 #include <stdio.h>
@@ -10,6 +11,7 @@
 #include <time.h>
 
 #include "gateway.h"
+#include "lib/util/clock.h"
 
 static const char same_client[] =
 	"another program uses the same client id: give each program its own id and key";
@@ -23,17 +25,24 @@ uint64_t op_now(void)
 }
 
 /*
- * Return the length of the header that precedes an operation's commands: the opcode, the flags, and
- * a string with the watched keys and their checksums.
+ * Return the length of the header that precedes an operation's commands: our clock, the opcode, the
+ * flags, and a string with the watched keys and their checksums.
  */
 static size_t head_len(const struct conn *c)
 {
-	return 2 + 4 + c->marks.len;
+	return PBFT_REDIS_CLOCK_LEN + 2 + 4 + c->marks.len;
+}
+
+size_t op_room(const struct conn *c)
+{
+	return PBFT_OP_MAX - head_len(c);
 }
 
 static void begin(struct conn *c)
 {
-	const uint8_t head[2] = { PBFT_REDIS_OP };
+	const uint8_t head[PBFT_REDIS_CLOCK_LEN + 2] = {
+		PBFT_REDIS_CLOCK_OP, [PBFT_REDIS_CLOCK_LEN] = PBFT_REDIS_OP,
+	};
 
 	buf_reset(&c->op);
 	buf_add(&c->op, head, sizeof(head));
@@ -41,6 +50,7 @@ static void begin(struct conn *c)
 	c->writes = false;
 	c->atomic = false;
 	c->optional = false;
+	c->needs_clock = false;
 }
 
 bool op_add(struct conn *c, const struct buf *command, bool writes)
@@ -159,6 +169,10 @@ static void handle_result(struct conn *c, uint8_t status, const uint8_t *data, u
 
 	pbft_kv_read_init(&r, data, len);
 	if (status == PBFT_REFUSED && pbft_is_busy_text(data, len)) {
+		c->needs_clock = true;
+		op_send(c, c->answer);
+	} else if (status == PBFT_REFUSED && c->has_clock && len && *data == PBFT_KV_INVALID) {
+		c->gateway->no_clock_until = op_now() + NSEC_PER_SEC;
 		op_send(c, c->answer);
 	} else if (status == PBFT_REFUSED) {
 		refused(c, (const char *)data, len);
@@ -166,6 +180,8 @@ static void handle_result(struct conn *c, uint8_t status, const uint8_t *data, u
 		   pbft_kv_read_u32(&r, &a.done) || a.done > c->n ||
 		   (!a.done && !(changed && c->atomic))) {
 		not_redis(c);
+	} else if (!resp_has_replies(r.p, r.end - r.p, a.done)) {
+		failed(c, "ERR this may have been executed, but the replies are incomplete: a hash has a wrong size, which cluster version 7 corrects");
 	} else {
 		c->changed |= changed;
 		a.data = r.p;
@@ -211,9 +227,19 @@ static uint64_t timeout_of(const struct conn *c)
 static int submit(struct conn *c)
 {
 	struct gateway *f = c->gateway;
+	const bool wanted = c->writes || c->needs_clock;
+	const __le64 clock = cpu_to_le64(clock_ns(CLOCK_REALTIME) / NSEC_PER_MSEC);
+	size_t skip;
 
-	return (c->writes ? pbft_client_submit : pbft_client_read)(f->client, c->op.data, c->op.len,
-								   timeout_of(c), done, c);
+	c->has_clock = wanted && op_now() >= f->no_clock_until;
+	skip = c->has_clock ? 0 : PBFT_REDIS_CLOCK_LEN;
+	memcpy(c->op.data + 1, &clock, sizeof(clock));
+	c->op.data[PBFT_REDIS_CLOCK_LEN + 1] = (c->proto == 3 ? PBFT_REDIS_RESP3 : 0) |
+					       (c->atomic ? PBFT_REDIS_ATOMIC : 0) |
+					       (wanted ? 0 : PBFT_REDIS_MAY_ASK);
+	return (c->writes ? pbft_client_submit : pbft_client_read)(f->client, c->op.data + skip,
+								   c->op.len - skip, timeout_of(c),
+								   done, c);
 }
 
 static void wait_for_slot(struct conn *c)
@@ -244,9 +270,6 @@ void op_send(struct conn *c, answer_fn answer)
 {
 	int err = c->op.lost ? -ENOMEM : 0;
 
-	if (!err)
-		c->op.data[1] = (c->proto == 3 ? PBFT_REDIS_RESP3 : 0) |
-			     (c->atomic ? PBFT_REDIS_ATOMIC : 0);
 	c->answer = answer;
 	c->busy = true;
 	c->since = op_now();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <ctype.h>
 #include <pbft/kv.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -217,4 +218,71 @@ bool resp_arg(const struct buf *command, size_t *at, const uint8_t **s, uint32_t
 		return false;
 	*at = p.p - command->data;
 	return true;
+}
+
+/* ---- replies --------------------------------------------------------------------- */
+
+bool resp_number(const uint8_t **p, const uint8_t *end, char kind, long long *v)
+{
+	const uint8_t *eol = memchr(*p, '\n', end - *p);
+	char text[24];
+
+	if (!eol || **p != kind || eol - *p > (ptrdiff_t)sizeof(text))
+		return false;
+	memcpy(text, *p + 1, eol - *p - 1);
+	text[eol - *p - 1] = 0;
+	*v = strtoll(text, NULL, 10);
+	*p = eol + 1;
+	return true;
+}
+
+bool resp_string(const uint8_t **p, const uint8_t *end, struct token *s, bool *nil)
+{
+	long long len;
+
+	*nil = end - *p >= 3 && **p == '_';
+	if (*nil) {
+		*p += 3;
+		return true;
+	}
+	if (!resp_number(p, end, '$', &len))
+		return false;
+	*nil = len < 0;
+	if (*nil)
+		return true;
+	if (len > end - *p - 2)
+		return false;
+	*s = (struct token){ *p, len };
+	*p += len + 2;
+	return true;
+}
+
+bool resp_has_replies(const uint8_t *data, size_t len, uint32_t count)
+{
+	const uint8_t *p = data, *end = data + len;
+
+	for (uint64_t left = count; left; left--) {
+		struct token s;
+		long long n;
+		bool nil;
+
+		if (p == end)
+			return false;
+		if (*p == '$') {
+			if (!resp_string(&p, end, &s, &nil))
+				return false;
+		} else if (*p == '*' || *p == '%') {
+			const uint8_t kind = *p;
+
+			if (!resp_number(&p, end, kind, &n) || n > end - p)
+				return false;
+			left += n < 0 ? 0 : kind == '%' ? 2 * n : n;
+		} else {
+			p = memchr(p, '\n', end - p);
+			if (!p)
+				return false;
+			p++;
+		}
+	}
+	return p == end;
 }

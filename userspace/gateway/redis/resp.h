@@ -40,4 +40,19 @@ void resp_free(struct resp *r);
 /* Iterate over the arguments, starting with *@at = 0. Return false after the last one. */
 bool resp_arg(const struct buf *command, size_t *at, const uint8_t **s, uint32_t *len);
 
+/* A string in a command or a reply. */
+struct token {
+	const void *s;
+	uint32_t len;
+};
+
+/*
+ * These read a part of a reply at *@p, and advance *@p. They return false if it is malformed. The
+ * first reads a line with the type byte @kind and a number, and the second a bulk string or nil.
+ */
+bool resp_number(const uint8_t **p, const uint8_t *end, char kind, long long *v);
+bool resp_string(const uint8_t **p, const uint8_t *end, struct token *s, bool *nil);
+/* Are these bytes exactly @count whole replies? */
+bool resp_has_replies(const uint8_t *data, size_t len, uint32_t count);
+
 #endif /* PBFT_GATEWAY_REDIS_RESP_H */

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Implements the commands that iterate over keys, such as SCAN and KEYS. They take several
- * operations, because the keys may not fit in one result. Each result names the key after which to
- * continue. Redis clients expect a numeric cursor, so the gateway maps that key to a number.
+ * Implements SCAN, HSCAN and FLUSHALL. The result of a scan names the key after which to continue.
+ * Redis clients expect a numeric cursor, so the gateway maps that key to a number.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
+#include <sys/random.h>
 
 #include "gateway.h"
 
-#define FOUND_MAX	(16 * 1024 * 1024)	/* maximum size of the reply to KEYS */
-#define CURSORS		1024			/* how many recent SCAN cursors stay valid */
+#define CURSORS		1024	/* how many recent SCAN cursors stay valid */
+#define OPTIONS_MAX	32	/* of one command; finding each takes a pass over those before */
 
 struct cursor {
 	uint64_t number;
@@ -28,15 +27,17 @@ struct cursors {
 /* ---- cursors --------------------------------------------------------------------- */
 
 /*
- * Return the table of SCAN cursors, allocating it on first use. Cursor numbers start from the
- * current time, so that a cursor from before a restart of the gateway is not accepted.
+ * Return the table of SCAN cursors, allocating it on first use. The numbers start at random, so
+ * that no cursor of another process is accepted. They have 52 bits, which a double can hold.
  */
 static struct cursors *cursors_of(struct gateway *f)
 {
-	if (!f->cursors) {
+	uint64_t first;
+
+	if (!f->cursors && getrandom(&first, sizeof(first), 0) == sizeof(first)) {
 		f->cursors = calloc(1, sizeof(*f->cursors));
 		if (f->cursors)
-			f->cursors->last = (uint64_t)time(NULL) << 20;
+			f->cursors->last = first >> 12;
 	}
 	return f->cursors;
 }
@@ -73,45 +74,7 @@ static bool cursor_lookup(struct gateway *f, uint64_t number, struct token *name
 
 /* ---- answers --------------------------------------------------------------------- */
 
-/* Parse a RESP line that consists of the type byte @kind and a number. */
-static bool parse_number(const uint8_t **p, const uint8_t *end, char kind, long long *v)
-{
-	const uint8_t *eol = memchr(*p, '\n', end - *p);
-	char text[24];
-
-	if (!eol || **p != kind || eol - *p > (ptrdiff_t)sizeof(text))
-		return false;
-	memcpy(text, *p + 1, eol - *p - 1);
-	text[eol - *p - 1] = 0;
-	*v = strtoll(text, NULL, 10);
-	*p = eol + 1;
-	return true;
-}
-
-/* Parse a bulk string. *@nil is set for a null string. */
-static bool parse_string(const uint8_t **p, const uint8_t *end, struct token *s, bool *nil)
-{
-	long long len;
-
-	*nil = *p < end && **p == '_';
-	if (*nil) {
-		*p += 3;
-		return *p <= end;
-	}
-	if (!parse_number(p, end, '$', &len))
-		return false;
-	*nil = len < 0;
-	if (*nil)
-		return true;
-	if (len > 256 || end - *p < len + 2)
-		return false;
-	*s = (struct token){ *p, len };
-	*p += len + 2;
-	return true;
-}
-
-/* Forward an error from the replicas, and report any other unexpected result as an error. */
-static void reply_unexpected(struct conn *c, const struct answer *a)
+void scan_unexpected(struct conn *c, const struct answer *a)
 {
 	if (a->len && *a->data == '-')
 		buf_add(&c->out, a->data, a->len);
@@ -131,8 +94,8 @@ static void scanned(struct conn *c, const struct answer *a)
 	bool last;
 
 	c->n = 0;
-	if (!parse_number(&p, end, '*', &parts) || !parse_string(&p, end, &next, &last)) {
-		reply_unexpected(c, a);
+	if (!resp_number(&p, end, '*', &parts) || !resp_string(&p, end, &next, &last)) {
+		scan_unexpected(c, a);
 		return;
 	}
 	cursor = last ? 0 : cursor_save(c->gateway, next);
@@ -171,7 +134,7 @@ static bool options(struct conn *c, uint32_t i, struct token *count, struct toke
 {
 	struct token *to;
 
-	if (c->resp.argc > i + 6)
+	if (c->resp.argc > i + 2 * OPTIONS_MAX)
 		return false;
 	for (; i < c->resp.argc; i += 2) {
 		if (command_is(c, i, "match"))
@@ -217,67 +180,11 @@ void scan_hscan(struct conn *c)
 	}
 }
 
-/* ---- KEYS ------------------------------------------------------------------------ */
-
-static void more_keys(struct conn *c, const struct answer *a);
-
-static void ask_for_keys(struct conn *c, struct token from)
-{
-	const struct token tokens[] = {
-		{ "scan", 4 }, from, { "1000", 4 }, { c->pattern, c->pattern_len }, { "", 0 },
-	};
-
-	op_add_tokens(c, tokens, ARRAY_SIZE(tokens), false);
-	op_send(c, more_keys);
-}
-
-static void more_keys(struct conn *c, const struct answer *a)
-{
-	const uint8_t *p = a->data, *end = p + a->len;
-	long long parts, count;
-	struct token next;
-	bool last;
-
-	c->n = 0;
-	if (!parse_number(&p, end, '*', &parts) || !parse_string(&p, end, &next, &last) ||
-	    !parse_number(&p, end, '*', &count)) {
-		reply_unexpected(c, a);
-		return;
-	}
-	c->count += count;
-	buf_add(&c->found, p, end - p);
-	if (c->found.len > FOUND_MAX || c->found.lost) {
-		reply_error(c, "ERR the keys have more than 16 MiB: use SCAN");
-	} else if (last) {
-		buf_printf(&c->out, "*%u\r\n", c->count);
-		buf_add(&c->out, c->found.data, c->found.len);
-	} else {
-		ask_for_keys(c, next);
-		return;
-	}
-	buf_reset(&c->found);
-}
-
-void scan_keys(struct conn *c)
-{
-	const uint8_t *s;
-	uint32_t len;
-
-	if (!command_arg(c, 1, &s, &len) || len > sizeof(c->pattern)) {
-		reply_error(c, "ERR a pattern has at most %zu bytes", sizeof(c->pattern));
-		return;
-	}
-	memcpy(c->pattern, s, len);
-	c->pattern_len = len;
-	c->count = 0;
-	buf_reset(&c->found);
-	ask_for_keys(c, (struct token){ "", 0 });
-}
-
 /* ---- FLUSHALL -------------------------------------------------------------------- */
 
 static void flushed(struct conn *c, const struct answer *a);
 
+/* Before cluster version 7, an operation deletes only some keys, and says where to continue. */
 static void flush_from(struct conn *c, struct token from)
 {
 	const struct token tokens[] = { { "flushall", 8 }, from };
@@ -293,8 +200,8 @@ static void flushed(struct conn *c, const struct answer *a)
 	bool last;
 
 	c->n = 0;
-	if (!parse_string(&p, p + a->len, &next, &last))
-		reply_unexpected(c, a);
+	if (!resp_string(&p, p + a->len, &next, &last))
+		scan_unexpected(c, a);
 	else if (last)
 		buf_printf(&c->out, "+OK\r\n");
 	else

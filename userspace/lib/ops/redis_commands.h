@@ -5,10 +5,13 @@
  *
  * An operation consists of:
  * - the byte PBFT_REDIS_OP
- * - a byte of flags: PBFT_REDIS_RESP3, PBFT_REDIS_ATOMIC
+ * - a byte of flags: PBFT_REDIS_RESP3, PBFT_REDIS_ATOMIC, PBFT_REDIS_MAY_ASK
  * - a string that lists the watched keys. Each key is itself a string, and is followed by the
  *   checksum ("mark") that WATCH returned for it.
  * - the commands, each as an le32 number of arguments and then the arguments as strings
+ *
+ * From cluster version 7 on, the byte PBFT_REDIS_CLOCK_OP and the gateway's clock, as le64 ms since
+ * 1970, may precede it. An earlier version refuses that as an invalid key-value operation.
  *
  * Its result consists of:
  * - a byte that is 1 if an atomic operation was not executed because a watched key had changed
@@ -21,12 +24,34 @@
 #ifndef PBFT_LIB_OPS_REDIS_COMMANDS_H
 #define PBFT_LIB_OPS_REDIS_COMMANDS_H
 
+#include <linux/kernel.h>
+
 #define PBFT_REDIS_OP		7
+#define PBFT_REDIS_CLOCK_OP	9
+#define PBFT_REDIS_CLOCK_LEN	9
 #define PBFT_REDIS_RESP3	1
 #define PBFT_REDIS_ATOMIC	2	/* execute all commands, or none and return PBFT_REFUSED */
+/*
+ * The operation has no clock, so that its result can be cached. If the clock decides whether a key
+ * has ended, the replicas answer with PBFT_BUSY_TEXT, and the gateway repeats it with its clock.
+ */
+#define PBFT_REDIS_MAY_ASK	4
 #define PBFT_REDIS_MARK		16	/* bytes of the checksum that WATCH returns for a key */
 #define PBFT_REDIS_KEY_MAX	240	/* bytes of a key, or of a field of a hash */
 #define PBFT_REDIS_RESULT_HEAD	5
+
+/*
+ * How far a KEYS has come. The gateway begins with zeros, and then returns what it was given. With
+ * each page come keys, each as a string and the le64 last ms in which it exists, which may be 0. A
+ * later mention of a key replaces an earlier one.
+ */
+struct pbft_redis_page {
+	__le64 position;	/* in the journal of changed keys */
+	__le64 now;		/* the operation's time, in ms since 1970 */
+	__u8 restarted;		/* the keys of earlier pages are void */
+	__u8 last;
+	__u8 len, name[255];	/* the record of the last key visited */
+} __packed;
 
 /*
  * The commands that the replicas execute, in alphabetical order. The redis service has a function
@@ -36,11 +61,12 @@
  * - 1 if the command is read-only
  * - which arguments are keys: the first, the last, and the step between them
  *
- * Five commands have other arguments and results than in Redis. pbft-redis uses them to implement
+ * Six commands have other arguments and results than in Redis. pbft-redis uses them to implement
  * the standard commands of the same names:
  *	flushall FROM			key to continue from, or nil
  *	hscan KEY FROM COUNT PATTERN	cursor to continue from, or nil; fields and values
  *	info				keys, expiring keys, the state's bytes, and their limit
+ *	keys PAGE PATTERN		struct pbft_redis_page, and keys; from cluster version 7 on
  *	scan FROM COUNT PATTERN TYPE	key to continue from, or nil; keys
  *	watch KEY...			a checksum of each key
  */
@@ -80,6 +106,7 @@
 	X(incrby,	3,	0,	1,  1, 1) \
 	X(incrbyfloat,	3,	0,	1,  1, 1) \
 	X(info,		-1,	1,	0,  0, 0) \
+	X(keys,		3,	1,	0,  0, 0) \
 	X(lindex,	3,	1,	1,  1, 1) \
 	X(linsert,	5,	0,	1,  1, 1) \
 	X(llen,		2,	1,	1,  1, 1) \

@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Submits sweeps while the service has dead data, so that an idle cluster removes it too. A sweep
- * removes a bounded portion of what is dead at the agreed time of its batch. So it needs no quorum,
- * and a voter that is Byzantine or has a wrong clock cannot remove anything early.
+ * carries this voter's clock, and removes a bounded portion of what is dead by the clocks of f + 1
+ * voters. So a voter that is Byzantine or has a wrong clock cannot remove anything early.
  */
 #include "lib/util/clock.h"
 #include "store/format.h"
 #include "vote.h"
 
 #define LOOK_EVERY	NSEC_PER_SEC
+/* This applies instead while data dies within LOOK_EVERY. Its end waits for the voters' clocks. */
+#define LOOK_SOON	(50 * NSEC_PER_MSEC)
 /* While dead data remains, all voters together submit one sweep in this time. */
 #define SWEEP_EVERY	(5 * NSEC_PER_MSEC)
 #define SWEEP_TIMEOUTS	20	/* the timeout of a sweep, in multiples of the setting Timeout */
 
 struct sweeper {
-	u64 look_at;
+	u64 look_at;		/* there is no look before this time */
 	bool due;
 };
 
@@ -30,28 +32,32 @@ static void begin(struct pbft_proposal *p)
 	p->timeout = SWEEP_TIMEOUTS * p->backend->timeout;
 }
 
+/* Return 1 if data is dead now or within LOOK_EVERY. */
 static int look(struct pbft_proposal *p, struct sweeper *s)
 {
-	const int ret = p->st->service->needs_sweep(p->st, clock_ns(CLOCK_REALTIME));
+	const u64 clock = clock_ns(CLOCK_REALTIME);
+	const int soon = p->st->service->needs_sweep(p->st, clock + LOOK_EVERY);
+	const int ret = soon > 0 ? p->st->service->needs_sweep(p->st, clock) : soon;
 
 	s->due = ret > 0;
-	return pbft_store_explain(p->st, min(ret, 0));
+	p->value = clock;
+	return ret < 0 ? pbft_store_explain(p->st, ret) : soon;
 }
 
 static int propose(struct pbft_proposal *p, u64 now)
 {
 	struct sweeper *s = p->state;
+	int soon = 1;
 
 	if (!pbft_service_of(p->st)->sweep)
 		return 0;
 	if (now >= s->look_at) {
-		const int err = look(p, s);
-
-		if (err)
-			return err;
-		s->look_at = now + LOOK_EVERY;
+		soon = look(p, s);
+		if (soon < 0)
+			return soon;
+		s->look_at = now + LOOK_SOON;
 	}
-	p->task->due = min(p->task->due, s->look_at);
+	p->task->due = min(p->task->due, soon ? s->look_at : now + LOOK_EVERY);
 	return PBFT_VOTE_FREQUENT | (s->due ? PBFT_VOTE_DUE : 0);
 }
 
@@ -60,12 +66,15 @@ static void answered(struct pbft_proposal *p, const struct pbft_result *result)
 {
 	struct sweeper *s = p->state;
 	const u64 now = now_ns();
-	const bool more = result && result->status == PBFT_DONE && result->len == 1 &&
-			  *(const u8 *)result->data;
+	const bool done = result && result->status == PBFT_DONE && result->len == 1;
 
 	s->due = false;
-	s->look_at = now + (more && now > p->st->serving_until ?
-			    p->backend->voters.n * SWEEP_EVERY : LOOK_EVERY);
+	if (!done || now <= p->st->serving_until)
+		s->look_at = now + LOOK_EVERY;
+	else if (*(const u8 *)result->data)
+		s->look_at = now + p->backend->voters.n * SWEEP_EVERY;
+	else
+		s->look_at = now + LOOK_SOON;
 }
 
 const struct pbft_vote_kind pbft_sweep_vote = {

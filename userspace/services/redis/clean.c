@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The redis service: removes dead data, which are expired keys and the elements of deleted hashes
- * and lists. Each ordered operation begins by removing one portion. From cluster version 6 on,
- * further portions are removed at three occasions:
+ * The redis service: removes dead data, which are expired keys, the elements of deleted hashes and
+ * lists, what FLUSHALL has ended, and old entries of the journal of KEYS. Each ordered operation
+ * begins by removing one portion. From cluster version 6 on, further portions are removed at three
+ * occasions:
  *
  * - after an operation, in proportion to its writes, so that no rate of writes outruns the removal;
  * - when the store has no room for a command;
@@ -13,29 +14,27 @@
 
 /* The records that one sweep writes or deletes. That takes one or two milliseconds. */
 #define SWEEP_WRITES	1024
-#define REMOVE_MAX	16	/* max. keys or elements in one portion */
 
 /* Names of records to remove, collected first because nothing may be removed while iterating. */
 struct names {
-	u8 name[REMOVE_MAX][PBFT_KV_KEY_MAX];
-	u32 len[REMOVE_MAX], count;
+	u8 name[REDIS_PORTION][PBFT_KV_KEY_MAX];
+	u32 len[REDIS_PORTION], count;
 };
 
 /*
- * Collect up to REMOVE_MAX record names that start with @prefix. When @prefix selects the index of
- * expiring keys, the caller passes a time in @before, and only entries that expire before it are
- * collected. Otherwise @before is 0.
+ * Collect up to REDIS_PORTION record names that start with @prefix. Unless @before is 0, only those
+ * are collected in which a smaller number follows, such as an earlier expiry time.
  */
 static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, struct names *n)
 {
-	struct pbft_pairs pairs;
+	struct redis_pairs pairs;
 	MDB_val k, v;
-	int ret = pbft_pairs_start(r->op, &pairs, prefix, plen, "", 0);
+	int ret = redis_pairs_start(r, &pairs, prefix, plen, "", 0);
 
 	n->count = 0;
 	if (ret)
 		return ret;
-	while (n->count < REMOVE_MAX && (ret = pbft_pairs_next(&pairs, &k, &v)) > 0) {
+	while (n->count < REDIS_PORTION && (ret = redis_pairs_next(&pairs, &k, &v)) > 0) {
 		if (before && (k.mv_size < REDIS_ID_KEY ||
 			       redis_id_of((u8 *)k.mv_data + 2) >= before))
 			break;
@@ -46,7 +45,7 @@ static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, stru
 		memcpy(n->name[n->count], k.mv_data, k.mv_size);
 		n->len[n->count++] = k.mv_size;
 	}
-	pbft_pairs_end(&pairs);
+	redis_pairs_end(&pairs);
 	return min(ret, 0);
 }
 
@@ -54,7 +53,7 @@ static int remove_stale(struct redis *r, struct names *n, bool *more)
 {
 	const u8 prefix[] = { 0, REDIS_EXPIRE };
 	struct redis_key k;
-	int ret = collect(r, prefix, sizeof(prefix), r->now, n);
+	int ret = collect(r, prefix, sizeof(prefix), r->exact ? r->passed ?: 1 : r->now, n);
 	u32 i;
 
 	for (i = 0; !ret && i < n->count; i++) {
@@ -64,7 +63,7 @@ static int remove_stale(struct redis *r, struct names *n, bool *more)
 					redis_delete(r, n->name[i], n->len[i]);
 		pbft_op_cleaned(r->op, 0);
 	}
-	*more |= n->count == REMOVE_MAX;
+	*more |= n->count == REDIS_PORTION;
 	return ret;
 }
 
@@ -76,14 +75,14 @@ static int remove_elements(struct redis *r, struct names *n, bool *more)
 {
 	const u8 prefix[] = { 0, REDIS_GARBAGE };
 	u8 gone[REDIS_ID_KEY], element[REDIS_ID_KEY];
-	struct pbft_pairs pairs;
+	struct redis_pairs pairs;
 	MDB_val k, v;
 	u32 i;
-	int ret = pbft_pairs_start(r->op, &pairs, prefix, sizeof(prefix), "", 0);
+	int ret = redis_pairs_start(r, &pairs, prefix, sizeof(prefix), "", 0);
 
 	if (ret)
 		return ret;
-	ret = pbft_pairs_next(&pairs, &k, &v);
+	ret = redis_pairs_next(&pairs, &k, &v);
 	if (ret > 0 && k.mv_size == sizeof(gone) && v.mv_size == 1) {
 		memcpy(gone, k.mv_data, sizeof(gone));
 		redis_id_key(element, *(u8 *)v.mv_data == REDIS_HASH ? REDIS_FIELD : REDIS_ITEM,
@@ -91,7 +90,7 @@ static int remove_elements(struct redis *r, struct names *n, bool *more)
 	} else {
 		ret = min(ret, 0);
 	}
-	pbft_pairs_end(&pairs);
+	redis_pairs_end(&pairs);
 	if (ret <= 0)
 		return ret;
 	*more = true;
@@ -100,7 +99,35 @@ static int remove_elements(struct redis *r, struct names *n, bool *more)
 		ret = redis_delete(r, n->name[i], n->len[i]);
 		pbft_op_cleaned(r->op, 0);
 	}
-	return ret ?: n->count < REMOVE_MAX ? redis_delete(r, gone, sizeof(gone)) : 0;
+	if (ret || n->count == REDIS_PORTION)
+		return ret;
+	return redis_tally_delete(r, redis_id_of(gone + 2)) ?: redis_delete(r, gone, sizeof(gone));
+}
+
+static int collect_journal(struct redis *r, struct names *n, bool *unused)
+{
+	const u8 prefix[] = { 0, REDIS_JOURNAL_ENTRY };
+	u64 first;
+
+	n->count = 0;
+	*unused = false;
+	if (!r->exact)
+		return 0;
+	return redis_journal_state(r, &first, unused) ?:
+	       first ? collect(r, prefix, sizeof(prefix), first, n) : 0;
+}
+
+static int remove_journal(struct redis *r, struct names *n, bool *more)
+{
+	bool unused;
+	int ret = collect_journal(r, n, &unused) ?: unused ? redis_journal_end(r) : 0;
+
+	for (u32 i = 0; !ret && i < n->count; i++) {
+		ret = redis_delete(r, n->name[i], n->len[i]);
+		pbft_op_cleaned(r->op, 0);
+	}
+	*more |= unused || n->count == REDIS_PORTION;
+	return ret;
 }
 
 /* Remove one portion, unless the batch has used up its budget for that. */
@@ -111,7 +138,8 @@ int redis_clean(struct redis *r)
 	r->has_dead = !pbft_batch_may_clean(r->op->st);
 	if (r->has_dead)
 		return 0;
-	return remove_stale(r, &names, &r->has_dead) ?: remove_elements(r, &names, &r->has_dead);
+	return remove_stale(r, &names, &r->has_dead) ?: remove_elements(r, &names, &r->has_dead) ?:
+	       redis_remove_flushed(r, &r->has_dead) ?: remove_journal(r, &names, &r->has_dead);
 }
 
 /* Remove portions until they have written or deleted @writes records, or have freed @bytes. */
@@ -141,16 +169,28 @@ int redis_clean_after(struct redis *r, u32 writes)
 	return redis_sweeps(r) && r->has_dead && writes ? clean_up_to(r, 2ull * writes, U64_MAX) : 0;
 }
 
+/* A write must not fail for keys that have ended for its client, only because no sweep has come. */
 int redis_make_room(struct redis *r, u64 bytes)
 {
-	return clean_up_to(r, U64_MAX, bytes);
+	const u64 passed = r->passed;
+	int ret;
+
+	r->passed = r->now;
+	ret = clean_up_to(r, U64_MAX, bytes);
+	r->passed = passed;
+	return ret;
 }
 
 int redis_sweep(struct pbft_op *op)
 {
-	struct redis r = { .op = op, .now = op->time / NSEC_PER_MSEC };
-	const int ret = clean_up_to(&r, SWEEP_WRITES, U64_MAX);
+	struct redis r = {
+		.op = op, .exact = pbft_batch_has(op->st, EXACT_REDIS), .work_max = U64_MAX,
+	};
+	struct pbft_ballot b;
+	int ret = r.exact && pbft_ballot_of(op, &b) ? redis_count_clock(&r, &b) : 0;
 
+	ret = ret ?: redis_load_generation(&r) ?: redis_set_times(&r, 0) ?:
+	      clean_up_to(&r, SWEEP_WRITES, U64_MAX) ?: redis_recount(&r, &r.has_dead);
 	pbft_op_budget(op)->work += redis_work(&r);
 	pbft_kv_write_u8(&op->result, r.has_dead);
 	return ret;
@@ -174,9 +214,15 @@ int redis_order_if_keys_expire(struct redis *r)
 
 int redis_needs_sweep(struct pbft_store *st, u64 time)
 {
-	struct pbft_op op = { .st = st };
-	struct redis r = { .op = &op };
+	const int exact = pbft_state_has(st, EXACT_REDIS);
+	struct pbft_op op = { .st = st, .time = time };
+	struct redis r = { .op = &op, .exact = exact > 0 };
+	struct names journal;
+	bool unused;
 
-	return has_record(&r, REDIS_GARBAGE, 0) ?:
-	       has_record(&r, REDIS_EXPIRE, max_t(u64, time / NSEC_PER_MSEC, 1));
+	return min(exact, 0) ?: redis_load_generation(&r) ?: r.generation.has_old ?:
+	       has_record(&r, REDIS_GARBAGE, 0) ?:
+	       has_record(&r, REDIS_EXPIRE, max_t(u64, time / NSEC_PER_MSEC, 1)) ?:
+	       collect_journal(&r, &journal, &unused) ?: redis_needs_recount(&r) ?:
+	       unused || journal.count;
 }

@@ -26,7 +26,7 @@ static int reply_number(struct redis *r, u64 v)
 
 int redis_cmd_time(struct redis *r)
 {
-	const u64 us = r->op->time / 1000;
+	const u64 us = max(r->op->time / 1000, r->latest * 1000);
 
 	return redis_reply_array(r, 2) ?: reply_number(r, us / 1000000) ?:
 	       reply_number(r, us % 1000000);
@@ -145,20 +145,6 @@ int redis_cmd_info(struct redis *r)
 	       redis_reply_int(r, limit.bytes ?: PBFT_STORE_MAP_DEFAULT);
 }
 
-int redis_cmd_watch(struct redis *r)
-{
-	u8 mark[PBFT_REDIS_MARK];
-	struct redis_key k;
-	int ret = redis_reply_array(r, r->argc - 1);
-	u32 i;
-
-	for (i = 1; !ret && i < r->argc; i++) {
-		ret = redis_peek_key(r, r->argv[i], &k) ?: redis_mark(r, &k, mark) ?:
-		      redis_reply_bulk(r, mark, sizeof(mark));
-	}
-	return ret;
-}
-
 /* ---- expiry ---------------------------------------------------------------------- */
 
 struct condition {
@@ -209,15 +195,16 @@ static int expire(struct redis *r, s64 unit, bool from_now)
 	if (ret)
 		return ret;
 	if (__builtin_mul_overflow(when, unit, &when) ||
-	    __builtin_add_overflow(when, from_now ? (s64)r->now : 0, &when))
+	    __builtin_add_overflow(when, from_now ? (s64)r->latest : 0, &when))
 		return redis_error(r, "ERR invalid expire time in '%s' command", r->name);
 	ret = redis_find(r, r->argv[1], &k);
 	if (ret)
 		return ret;
 	if (!k.exists || !allowed(&c, k.expire, when))
 		return redis_reply_int(r, 0);
-	return (when <= (s64)r->now ? redis_remove(r, &k) : redis_set_expire(r, &k, when)) ?:
-	       redis_reply_int(r, 1);
+	if (when <= (s64)(from_now ? r->latest : r->now))
+		return redis_remove(r, &k) ?: redis_reply_int(r, 1);
+	return redis_set_expire(r, &k, when) ?: redis_reply_int(r, 1);
 }
 
 int redis_cmd_expire(struct redis *r)
@@ -261,7 +248,9 @@ static int reply_expire(struct redis *r, u64 unit, bool from_now)
 		return ret;
 	if (!k.expire)
 		return redis_reply_int(r, k.exists ? -1 : -2);
-	return redis_reply_int(r, ((from_now ? k.expire - r->now : k.expire) + unit / 2) / unit);
+	if (from_now)
+		k.expire -= min(k.expire, r->ttl_from);
+	return redis_reply_int(r, (k.expire + unit / 2) / unit);
 }
 
 int redis_cmd_ttl(struct redis *r)

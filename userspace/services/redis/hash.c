@@ -27,9 +27,10 @@ static int find_field(struct redis *r, const struct redis_key *k, struct redis_s
 		memcpy(f->key + REDIS_ID_KEY, name.s, name.len);
 	f->len = REDIS_ID_KEY + name.len;
 	f->exists = false;
-	if (!k->exists)
+	/* A hash that this command creates has an id, but does not exist yet. */
+	if (r->exact ? !k->id : !k->exists)
 		return 0;
-	err = pbft_op_get(r->op, f->key, f->len, &f->value);
+	err = redis_get(r, f->key, f->len, &f->value);
 	f->exists = !err;
 	return err == -ENOENT ? 0 : err;
 }
@@ -48,7 +49,8 @@ static int store_field(struct redis *r, struct redis_key *k, const struct field 
 		       const void *value, u32 len)
 {
 	k->size += !f->exists;
-	return redis_put(r, f->key, f->len, value, len);
+	return redis_put(r, f->key, f->len, value, len) ?:
+	       f->exists ? 0 : redis_tally_adjust(r, k, f->key, f->len, 1);
 }
 
 /* ---- writing --------------------------------------------------------------------- */
@@ -103,6 +105,7 @@ int redis_cmd_hdel(struct redis *r)
 {
 	struct redis_key k;
 	struct field f;
+	bool empty = false;
 	s64 count = 0;
 	int ret = find_hash(r, &k);
 	u32 i;
@@ -111,10 +114,12 @@ int redis_cmd_hdel(struct redis *r)
 		ret = find_field(r, &k, r->argv[i], &f);
 		if (ret || !f.exists)
 			continue;
-		ret = redis_delete(r, f.key, f.len);
+		ret = redis_delete(r, f.key, f.len) ?: redis_tally_adjust(r, &k, f.key, f.len, -1);
 		count++;
 	}
-	k.size -= count;
+	if (!ret && count && redis_is_uncounted(r, &k))
+		ret = redis_hash_is_empty(r, &k, &empty) ?: empty ? redis_tally_delete(r, k.id) : 0;
+	k.size = empty ? 0 : k.size - count;
 	return ret ?: (count ? redis_save(r, &k) : 0) ?: redis_reply_int(r, count);
 }
 
@@ -203,16 +208,17 @@ int redis_cmd_hlen(struct redis *r)
 {
 	struct redis_key k;
 
-	return find_hash(r, &k) ?: redis_reply_int(r, k.exists ? k.size : 0);
+	return find_hash(r, &k) ?: redis_count_hash(r, &k) ?:
+	       redis_reply_int(r, k.exists ? k.size : 0);
 }
 
 /* ---- reading all fields ---------------------------------------------------------- */
 
-static int fields_start(struct redis *r, const struct redis_key *k, struct pbft_pairs *p,
+static int fields_start(struct redis *r, const struct redis_key *k, struct redis_pairs *p,
 			u8 prefix[REDIS_ID_KEY], const void *from, u32 flen)
 {
 	redis_id_key(prefix, REDIS_FIELD, k->id);
-	return pbft_pairs_start(r->op, p, prefix, REDIS_ID_KEY, from, flen);
+	return redis_pairs_start(r, p, prefix, REDIS_ID_KEY, from, flen);
 }
 
 static int reply_pair(struct redis *r, const MDB_val *k, const MDB_val *v, bool names, bool values)
@@ -225,11 +231,11 @@ static int reply_pair(struct redis *r, const MDB_val *k, const MDB_val *v, bool 
 
 static int all_fields(struct redis *r, bool names, bool values)
 {
-	struct pbft_pairs pairs;
+	struct redis_pairs pairs;
 	u8 prefix[REDIS_ID_KEY];
 	struct redis_key k;
 	MDB_val n, v;
-	int ret = find_hash(r, &k);
+	int ret = find_hash(r, &k) ?: redis_count_hash(r, &k);
 
 	if (ret)
 		return ret;
@@ -241,12 +247,12 @@ static int all_fields(struct redis *r, bool names, bool values)
 	ret = fields_start(r, &k, &pairs, prefix, "", 0);
 	if (ret)
 		return ret;
-	while ((ret = pbft_pairs_next(&pairs, &n, &v)) > 0) {
+	while ((ret = redis_pairs_next(&pairs, &n, &v)) > 0) {
 		ret = redis_charge(r, 0) ?: reply_pair(r, &n, &v, names, values);
 		if (ret)
 			break;
 	}
-	pbft_pairs_end(&pairs);
+	redis_pairs_end(&pairs);
 	return ret;
 }
 
@@ -271,14 +277,14 @@ int redis_cmd_hvals(struct redis *r)
  * Add matching fields to the reply of HSCAN. Its cursor is 'f' followed by the last field's name,
  * so that an empty name differs from the empty cursor that starts a scan.
  */
-static int scan_fields(struct redis *r, struct redis_scan *s, struct pbft_pairs *pairs)
+static int scan_fields(struct redis *r, struct redis_scan *s, struct redis_pairs *pairs)
 {
 	u8 pos[1 + PBFT_REDIS_KEY_MAX] = "f";
 	MDB_val n, v;
 	bool same;
 	int ret;
 
-	while ((ret = pbft_pairs_next(pairs, &n, &v)) > 0 && redis_scan_more(r, s)) {
+	while ((ret = redis_pairs_next(pairs, &n, &v)) > 0 && redis_scan_more(r, s)) {
 		const struct redis_str name = {
 			(const u8 *)n.mv_data + REDIS_ID_KEY, n.mv_size - REDIS_ID_KEY,
 		};
@@ -303,7 +309,7 @@ int redis_cmd_hscan(struct redis *r)
 	u8 prefix[REDIS_ID_KEY], from[REDIS_ID_KEY + PBFT_REDIS_KEY_MAX];
 	const struct redis_str pos = r->argv[2];
 	const u32 len = pos.len ? pos.len - 1 : 0;
-	struct pbft_pairs pairs;
+	struct redis_pairs pairs;
 	struct redis_scan s;
 	struct redis_key k;
 	int ret = find_hash(r, &k) ?: redis_scan_begin(r, &s, 3);
@@ -320,7 +326,7 @@ int redis_cmd_hscan(struct redis *r)
 		if (ret)
 			return ret;
 		ret = scan_fields(r, &s, &pairs);
-		pbft_pairs_end(&pairs);
+		redis_pairs_end(&pairs);
 	}
 	return ret ?: redis_scan_end(r, &s);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The redis service: stores Redis keys as records. A record's key in the store is called its name.
+ * The redis service: stores Redis keys as records. Each has a name (record.c).
  *
  * Each Redis key has a main record, which is named after the key and holds the value if that is a
  * string. In the name, a leading zero byte is doubled, and the empty key becomes 00 01. The other
@@ -12,10 +12,19 @@
  *	00 84 be64 id, be64 n	an element of a list
  *	00 85			struct counts
  *	00 86			le64: the number of expiring keys, unless that is zero
+ *	00 87 be64 id		how far a hash is counted (recount.c)
+ *	00 88			the generation (record.c)
+ *	00 89			the voters' clocks (clock.c)
+ *	00 8a			the counts of the next two kinds (watch.c)
+ *	00 8b name		a watched key
+ *	00 8c be64 turn		the name of a watched key, in the order of the WATCH commands
+ *	00 8d			the bounds of the journal of KEYS (listing.c)
+ *	00 8e be64 n		an entry of that journal
+ *	00 8f			how far the sweeps have counted the hashes (recount.c)
+ *	00 90 be64 n, ...	the records of generation n
  */
 #include <linux/unaligned.h>
 #include <stdio.h>
-#include "core/base/hash.h"
 #include "redis.h"
 
 struct record {
@@ -59,39 +68,6 @@ struct redis_str redis_key_name(const struct redis_key *k)
 
 /* ---- records --------------------------------------------------------------------- */
 
-int redis_damaged(struct redis *r)
-{
-	return pbft_store_damaged(r->op->st, "a record of the service redis is malformed or missing");
-}
-
-static int refused(struct redis *r, int ret)
-{
-	if (ret)
-		return ret < 0 ? ret : 0;
-	if (r->op->written > PBFT_OP_WRITES_MAX)
-		return redis_stop(r, REDIS_WRITES);
-	r->full = true;
-	return redis_error(r, "OOM the store is full: there is no room for this value");
-}
-
-int redis_put(struct redis *r, const void *key, u32 klen, const void *value, u32 vlen)
-{
-	if (vlen > PBFT_KV_VALUE_MAX)
-		return redis_error(r, "ERR string exceeds maximum allowed size (%d bytes)",
-				   PBFT_KV_VALUE_MAX);
-	return redis_check_work(r) ?: refused(r, pbft_op_put(r->op, key, klen, value, vlen));
-}
-
-int redis_delete(struct redis *r, const void *key, u32 klen)
-{
-	int ret = redis_check_work(r);
-
-	if (ret)
-		return ret;
-	ret = pbft_op_delete(r->op, key, klen);
-	return ret == -ENOENT ? 0 : refused(r, ret);
-}
-
 static u32 record_key(const struct redis_key *k, u8 out[2 + REDIS_NAME_MAX])
 {
 	out[0] = 0;
@@ -111,7 +87,7 @@ static u32 expire_key(const struct redis_key *k, u8 out[REDIS_ID_KEY + REDIS_NAM
  * Update the metadata record of an existing key. A string without an expiry time needs none, so
  * delete the record in that case.
  */
-static int save_record(struct redis *r, struct redis_key *k)
+int redis_save_record(struct redis *r, struct redis_key *k)
 {
 	const struct record rec = {
 		.type = k->type,
@@ -134,7 +110,7 @@ static int save_record(struct redis *r, struct redis_key *k)
 int redis_count_expiring(struct redis *r, u64 *keys)
 {
 	MDB_val v;
-	const int err = pbft_op_get(r->op, expiring_key, sizeof(expiring_key), &v);
+	const int err = redis_get(r, expiring_key, sizeof(expiring_key), &v);
 
 	*keys = !err && v.mv_size == sizeof(__le64) ? get_unaligned_le64(v.mv_data) : 0;
 	return err == -ENOENT ? 0 : err;
@@ -166,9 +142,14 @@ static int write_expire(struct redis *r, const struct redis_key *k, bool present
 	len = expire_key(k, key);
 	if (!redis_sweeps(r))
 		return present ? redis_put(r, key, len, "", 0) : redis_delete(r, key, len);
-	if (present)
+	err = redis_journal_add(r, k);
+	if (err)
+		return err;
+	if (present) {
+		r->op->st->apply->wakes_voter |= k->expire <= r->latest + REDIS_SOON;
 		return redis_put(r, key, len, "\1", 1) ?: count_expiring(r, 1);
-	err = pbft_op_get(r->op, key, len, &counted);
+	}
+	err = redis_get(r, key, len, &counted);
 	if (err)
 		return err == -ENOENT ? 0 : err;
 	return redis_delete(r, key, len) ?: counted.mv_size ? count_expiring(r, -1) : 0;
@@ -179,7 +160,7 @@ static int write_expire(struct redis *r, const struct redis_key *k, bool present
 static int load_counts(struct redis *r, struct counts *c)
 {
 	MDB_val v;
-	int err = pbft_op_get(r->op, counts_key, sizeof(counts_key), &v);
+	int err = redis_get(r, counts_key, sizeof(counts_key), &v);
 
 	*c = (struct counts){ 0 };
 	if (!err && v.mv_size == sizeof(*c))
@@ -192,10 +173,10 @@ static int save_counts(struct redis *r, const struct counts *c)
 	return redis_put(r, counts_key, sizeof(counts_key), c, sizeof(*c));
 }
 
-static int count_key(struct redis *r, s64 change)
+static int count_key(struct redis *r, const struct redis_key *k, s64 change)
 {
 	struct counts c;
-	const int err = load_counts(r, &c);
+	const int err = redis_journal_add(r, k) ?: load_counts(r, &c);
 
 	if (err)
 		return err;
@@ -231,7 +212,7 @@ static int load_record(struct redis *r, struct redis_key *k)
 	u8 key[2 + REDIS_NAME_MAX];
 	struct record rec;
 	MDB_val v;
-	int err = pbft_op_get(r->op, key, record_key(k, key), &v);
+	int err = redis_get(r, key, record_key(k, key), &v);
 
 	if (err)
 		return err == -ENOENT ? 0 : err;
@@ -247,16 +228,16 @@ static int load_record(struct redis *r, struct redis_key *k)
 	k->changes = le64_to_cpu(rec.changes);
 	k->first = le64_to_cpu(rec.first);
 	k->size = le64_to_cpu(rec.size);
-	if (k->expire && r->op->read)
-		return redis_stop(r, REDIS_ORDER);
-	k->stale = k->expire && r->now > k->expire;
+	err = redis_has_ended(r, k->expire, &k->stale);
+	if (!err && !k->stale && redis_is_uncounted(r, k))
+		err = redis_hash_is_empty(r, k, &k->stale);
 	k->exists = !k->stale;
-	return 0;
+	return err ?: k->stale && r->op->read ? redis_stop(r, REDIS_ORDER) : 0;
 }
 
 static int load(struct redis *r, struct redis_key *k)
 {
-	const int err = pbft_op_get(r->op, k->name, k->len, &k->value);
+	const int err = redis_get(r, k->name, k->len, &k->value);
 
 	if (err)
 		return err == -ENOENT ? 0 : err;
@@ -339,7 +320,7 @@ static int delete_aux_records(struct redis *r, struct redis_key *k)
 int redis_remove(struct redis *r, struct redis_key *k)
 {
 	const int ret = delete_aux_records(r, k) ?: redis_delete(r, k->name, k->len) ?:
-			count_key(r, -1);
+			count_key(r, k, -1) ?: redis_touch(r, k);
 
 	k->exists = false;
 	k->stale = false;
@@ -359,9 +340,9 @@ int redis_store(struct redis *r, struct redis_key *k, const void *value, u32 len
 	if (len)
 		memcpy(copy, value, len);
 	if (k->exists && k->type == REDIS_STRING && k->expire == expire)
-		return redis_put(r, k->name, k->len, copy, len);
+		return redis_put(r, k->name, k->len, copy, len) ?: redis_touch(r, k);
 	ret = delete_aux_records(r, k) ?: redis_put(r, k->name, k->len, copy, len) ?:
-	      (is_new ? count_key(r, 1) : 0);
+	      redis_touch(r, k) ?: (is_new ? count_key(r, k, 1) : 0);
 	if (ret)
 		return ret;
 	k->exists = true;
@@ -371,13 +352,13 @@ int redis_store(struct redis *r, struct redis_key *k, const void *value, u32 len
 
 int redis_set_expire(struct redis *r, struct redis_key *k, u64 expire)
 {
-	int ret;
+	int ret = k->expire || expire ? redis_touch(r, k) : 0;
 
-	if (k->expire == expire)
-		return 0;
+	if (ret || k->expire == expire)
+		return ret;
 	ret = write_expire(r, k, false);
 	k->expire = expire;
-	return ret ?: write_expire(r, k, true) ?: save_record(r, k);
+	return ret ?: write_expire(r, k, true) ?: redis_save_record(r, k);
 }
 
 int redis_begin(struct redis *r, struct redis_key *k, enum redis_type type)
@@ -386,7 +367,8 @@ int redis_begin(struct redis *r, struct redis_key *k, enum redis_type type)
 		return 0;
 	k->type = type;
 	k->size = 0;
-	k->first = 1ull << 63;	/* start in the middle, so that a list can grow at both ends */
+	/* Start in the middle, so that a list can grow at both ends. */
+	k->first = r->exact && type == REDIS_HASH ? 0 : 1ull << 63;
 	return redis_new_id(r, &k->id);
 }
 
@@ -399,10 +381,10 @@ int redis_save(struct redis *r, struct redis_key *k)
 		return redis_remove(r, k);
 	if (!k->exists)
 		ret = redis_put(r, k->name, k->len, what[k->type], strlen(what[k->type])) ?:
-		      count_key(r, 1);
+		      count_key(r, k, 1);
 	k->exists = true;
 	k->changes++;
-	return ret ?: save_record(r, k);
+	return ret ?: redis_touch(r, k) ?: redis_save_record(r, k);
 }
 
 int redis_move(struct redis *r, struct redis_key *from, struct redis_key *to)
@@ -423,24 +405,4 @@ int redis_move(struct redis *r, struct redis_key *from, struct redis_key *to)
 	/* Clear the size so that redis_remove() keeps the elements, which @to takes over. */
 	from->size = 0;
 	return redis_remove(r, from) ?: redis_save(r, &as) ?: write_expire(r, &as, true);
-}
-
-int redis_mark(struct redis *r, const struct redis_key *k, u8 mark[PBFT_REDIS_MARK])
-{
-	const __le64 what[4] = { cpu_to_le64(k->type), cpu_to_le64(k->expire),
-				 cpu_to_le64(k->id), cpu_to_le64(k->changes) };
-	const bool string = k->exists && k->type == REDIS_STRING;
-	const struct pbft_iov iov[] = {
-		{ what, k->exists ? sizeof(what) : 0 },
-		{ string ? k->value.mv_data : "", string ? k->value.mv_size : 0 },
-	};
-	struct pbft_digest digest;
-	const int ret = redis_charge(r, iov[1].len);
-
-	if (ret)
-		return ret;
-	r->computed += iov[1].len / 32;
-	pbft_hash(&digest, iov, ARRAY_SIZE(iov));
-	memcpy(mark, digest.b, PBFT_REDIS_MARK);
-	return 0;
 }

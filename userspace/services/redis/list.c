@@ -24,7 +24,7 @@ static int get(struct redis *r, const struct redis_key *k, u64 i, struct redis_s
 	int err;
 
 	redis_item_key(key, k->id, k->first + i);
-	err = pbft_op_get(r->op, key, sizeof(key), &found);
+	err = redis_get(r, key, sizeof(key), &found);
 	*v = (struct redis_str){ found.mv_data, found.mv_size };
 	return err == -ENOENT ? redis_damaged(r) : err ?: redis_charge(r, found.mv_size);
 }
@@ -290,7 +290,7 @@ int redis_cmd_ltrim(struct redis *r)
 	int ret = range(r, &k, &from, &to);
 
 	if (ret || !k.exists || to - from == (s64)k.size)
-		return ret ?: redis_reply_ok(r);
+		return ret ?: (k.exists ? redis_touch(r, &k) : 0) ?: redis_reply_ok(r);
 	if (from == to)
 		ret = redis_remove(r, &k);
 	else if (2 * (to - from) < (s64)k.size)

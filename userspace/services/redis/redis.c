@@ -92,7 +92,7 @@ static int run(struct redis *r)
 			return has_info;
 		c = has_info ? c : NULL;
 	}
-	if (!c)
+	if (!c || (c->run == redis_cmd_keys && !r->exact))
 		return redis_error(r, "ERR unknown command '%.*s'", (int)min(r->argv[0].len, 100u),
 				   r->argv[0].s);
 	r->name = c->name;
@@ -115,7 +115,7 @@ static int run_or_undo(struct redis *r, redis_command *fn)
 	pbft_store_op_begin(st, &start);
 	ret = fn(r);
 	if (ret == STOP || (!ret && r->op->status != PBFT_ST_OK))
-		err = pbft_store_op_rollback(st, &start);
+		err = pbft_store_op_rollback(st, &start) ?: redis_load_generation(r);
 	pbft_store_op_end(st, &start);
 	return err ?: ret;
 }
@@ -248,8 +248,8 @@ static bool read_command(struct pbft_kv_reader *p, struct redis *r)
 }
 
 /*
- * @marks lists the keys of a WATCH, each with a hash of its contents at that time. Set *@changed if
- * any of them differs now, and clear *@valid if @marks is malformed.
+ * @marks lists the keys of a WATCH, each with its mark at that time. Set *@changed if any of them
+ * differs now, and clear *@valid if @marks is malformed.
  */
 static int check_marks(struct redis *r, struct redis_str marks, bool *changed, bool *valid)
 {
@@ -294,6 +294,15 @@ static int run_commands(struct redis *r, struct pbft_kv_reader *p, bool atomic, 
 	return atomic || (!*done && r->why == REDIS_BUSY) ? refuse(r, stop_error(r)) : 0;
 }
 
+/* Return the length of what precedes PBFT_REDIS_OP in an operation with the gateway's clock. */
+static u32 clock_len(const struct redis *r)
+{
+	const u8 *data = r->op->data;
+
+	return r->exact && r->op->len > PBFT_REDIS_CLOCK_LEN && data[0] == PBFT_REDIS_CLOCK_OP ?
+	       PBFT_REDIS_CLOCK_LEN : 0;
+}
+
 static int commands_op(struct redis *r)
 {
 	u8 *out = r->op->result.out;
@@ -305,9 +314,11 @@ static int commands_op(struct redis *r)
 	int ret;
 
 	pbft_kv_read_init(&p, r->op->data, r->op->len);
+	p.p += clock_len(r);
 	if (pbft_kv_read_u8(&p, &op) || pbft_kv_read_u8(&p, &flags) || !read_str(&p, &marks))
 		return malformed(r);
 	r->resp3 = flags & PBFT_REDIS_RESP3;
+	r->may_ask = flags & PBFT_REDIS_MAY_ASK && !clock_len(r);
 	r->op->result.len = PBFT_REDIS_RESULT_HEAD;
 	ret = check_marks(r, marks, &changed, &valid);
 	if (ret || !valid)
@@ -340,19 +351,25 @@ static u64 work_max(const struct redis *r)
 static int execute(const struct pbft_service_ops *s, struct pbft_op *op)
 {
 	struct redis_str argv[ARGS_MAX];
+	const int exact = op->read ? pbft_state_has(op->st, EXACT_REDIS) :
+				     pbft_batch_has(op->st, EXACT_REDIS);
 	struct redis r = {
-		.op = op, .now = op->time / 1000000, .budget = REDIS_WORK_MAX, .argv = argv,
+		.op = op, .exact = exact > 0, .budget = REDIS_WORK_MAX, .argv = argv,
 		.work_max = U64_MAX,
 	};
-	const bool ours = op->len && *(const u8 *)op->data == PBFT_REDIS_OP;
-	int ret = op->read ? 0 : redis_clean(&r);
+	const u8 *data = op->data;
+	const bool ours = op->len && data[clock_len(&r)] == PBFT_REDIS_OP;
+	const u64 clock = clock_len(&r) ? get_unaligned_le64(data + 1) : 0;
+	int ret = min(exact, 0) ?: redis_load_generation(&r) ?: redis_set_times(&r, clock) ?:
+		  op->read ? 0 : redis_clean(&r);
 	const u32 first_write = op->writes;
 
 	r.work_max = work_max(&r);
 	if (!ret)
 		ret = ours ? run_or_undo(&r, commands_op) : run_with_room(&r, redis_kv);
+	r.may_ask = false;
 	if (!ret && !op->read)
-		ret = redis_clean_after(&r, op->writes - first_write);
+		ret = redis_clean_after(&r, op->writes - first_write) ?: redis_count_more(&r);
 	pbft_op_budget(op)->work += redis_work(&r);
 	if (ret != STOP)
 		return ret;

@@ -12,7 +12,7 @@
 #include <errno.h>
 #include "lib/ops/cluster_versions.h"
 #include "lib/ops/redis_commands.h"
-#include "apply/service.h"
+#include "apply/voter_op.h"
 
 extern const struct pbft_service_ops pbft_service_redis;
 
@@ -29,7 +29,7 @@ enum redis_stop_reason {
 	REDIS_REPLY,
 	REDIS_WRITES,
 	REDIS_WORK,
-	REDIS_BUSY,	/* earlier operations of the same request have used up its budget */
+	REDIS_BUSY,	/* the client must send the command again, because it cannot run yet */
 };
 
 /*
@@ -38,6 +38,9 @@ enum redis_stop_reason {
  */
 #define REDIS_WORK_MAX	16384
 
+#define REDIS_PORTION	16	/* keys or records in one portion of dead data */
+#define REDIS_SOON	1000	/* ms; the daemons look this far ahead for keys that expire */
+
 struct redis_str {
 	const u8 *s;
 	u32 len;
@@ -45,8 +48,18 @@ struct redis_str {
 
 struct redis {
 	struct pbft_op *op;
-	/* The batch's time in ms since 1970; invalid in a read-only request. */
-	u64 now;
+	bool exact;		/* the rules of cluster version 7 apply */
+	struct {
+		__le64 number;
+		u8 has_old;	/* earlier generations may still have records */
+	} __packed generation;	/* see record.c */
+	/* These four times are in ms since 1970, and invalid in a read-only request (clock.c). */
+	u64 now;		/* a key that the operation names has ended if it expires earlier */
+	u64 passed;		/* the same for any key */
+	u64 latest;		/* a new time to live counts from here */
+	u64 ttl_from;		/* TTL counts from here */
+	bool may_ask;		/* the operation has PBFT_REDIS_MAY_ASK */
+	u64 uncounted;		/* the id of a hash that a command could not count to its end */
 	bool resp3;
 	u64 budget;		/* what remains of REDIS_WORK_MAX */
 	/* Units of work (apply/budget.h) spent on hashing and matching, and the limit on all work. */
@@ -86,7 +99,7 @@ redis_command redis_cmd_lindex, redis_cmd_linsert, redis_cmd_llen, redis_cmd_lmo
 	redis_cmd_rpoplpush, redis_cmd_rpush, redis_cmd_rpushx;
 redis_command redis_cmd_dbsize, redis_cmd_del, redis_cmd_echo, redis_cmd_exists,
 	redis_cmd_expire, redis_cmd_expireat, redis_cmd_expiretime, redis_cmd_flushall,
-	redis_cmd_info, redis_cmd_persist, redis_cmd_pexpire, redis_cmd_pexpireat,
+	redis_cmd_info, redis_cmd_keys, redis_cmd_persist, redis_cmd_pexpire, redis_cmd_pexpireat,
 	redis_cmd_pexpiretime, redis_cmd_ping, redis_cmd_pttl, redis_cmd_rename, redis_cmd_renamenx,
 	redis_cmd_scan, redis_cmd_time, redis_cmd_touch, redis_cmd_ttl, redis_cmd_type,
 	redis_cmd_unlink, redis_cmd_watch;
@@ -134,7 +147,7 @@ bool redis_match(struct redis_str pattern, struct redis_str s);
 /* Like redis_match(), but charge the steps to the operation's work budget. */
 int redis_match_charged(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same);
 
-/* ---- records (key.c describes their layout) -------------------------------------- */
+/* ---- record.c: records, whose layout key.c describes ----------------------------- */
 
 /* The type of an internal record, whose name begins with a zero byte and then this byte. */
 enum redis_record {
@@ -145,6 +158,17 @@ enum redis_record {
 	REDIS_ITEM,
 	REDIS_COUNTS,
 	REDIS_EXPIRING,
+	REDIS_TALLY,
+	REDIS_SHARED,		/* this and the following types outlive a FLUSHALL */
+	REDIS_GENERATION = REDIS_SHARED,
+	REDIS_CLOCKS,
+	REDIS_WATCHES,
+	REDIS_WATCHED,
+	REDIS_WATCH_TURN,
+	REDIS_JOURNAL,
+	REDIS_JOURNAL_ENTRY,
+	REDIS_RECOUNT,
+	REDIS_LATER,
 };
 
 #define REDIS_ID_KEY	10
@@ -171,6 +195,59 @@ static inline u64 redis_id_of(const u8 *id)
 	return (u64)pbft_be32_get(id) << 32 | pbft_be32_get(id + 4);
 }
 
+/*
+ * Buffer size for a record's name. A name can be longer than its Redis key, because of the escaping
+ * and the prefixes that key.c describes. In the store, its generation may precede it.
+ */
+#define REDIS_NAME_MAX		PBFT_KV_KEY_MAX
+#define REDIS_STORED_MAX	(REDIS_ID_KEY + REDIS_NAME_MAX + 1)
+
+struct redis_name {
+	u8 s[REDIS_NAME_MAX];
+	u32 len;
+};
+
+/* Report a malformed or missing record, and return -EIO. */
+int redis_damaged(struct redis *r);
+/* Get a record's value, which is valid until the next write. Return -ENOENT if there is none. */
+int redis_get(struct redis *r, const void *name, u32 len, MDB_val *value);
+/* Copy a record to @out, padded with zeros to @size bytes. A missing one counts as empty. */
+int redis_get_struct(struct redis *r, const void *name, u32 len, void *out, u32 size);
+/* Write or delete one record. Deleting a missing record is not an error. */
+int redis_put(struct redis *r, const void *name, u32 len, const void *value, u32 vlen);
+int redis_delete(struct redis *r, const void *name, u32 len);
+/* Write even to a full store. This is for the service's own records, whose number is bounded. */
+int redis_put_anyway(struct redis *r, const void *name, u32 len, const void *value, u32 vlen);
+
+/* Like struct pbft_pairs, for the names of records. */
+struct redis_pairs {
+	struct pbft_pairs pairs;
+	u8 prefix[REDIS_STORED_MAX], from[REDIS_STORED_MAX];
+	u32 skip;
+};
+
+int redis_pairs_start(struct redis *r, struct redis_pairs *p, const void *prefix, u32 plen,
+		      const void *from, u32 flen);
+int redis_pairs_next(struct redis_pairs *p, MDB_val *name, MDB_val *value);
+void redis_pairs_end(struct redis_pairs *p);
+/* Replace *@name by the next name that has @prefix, or by the empty one if there is none. */
+int redis_next_name(struct redis *r, const void *prefix, u32 plen, struct redis_name *name);
+
+/* Call this before accessing any record, and again after a rollback. */
+int redis_load_generation(struct redis *r);
+int redis_new_generation(struct redis *r);
+/* Remove one portion of the earlier generations, and set *@more if some may be left. */
+int redis_remove_flushed(struct redis *r, bool *more);
+
+/* ---- clock.c --------------------------------------------------------------------- */
+
+/* Set the operation's times. @clock is the gateway's in ms since 1970, or 0 if it has sent none. */
+int redis_set_times(struct redis *r, u64 clock);
+/* Record the clock of the voter that has sent a sweep. */
+int redis_count_clock(struct redis *r, const struct pbft_ballot *b);
+/* Has the expiry time @expire come? Return STOP if this operation cannot tell. */
+int redis_has_ended(struct redis *r, u64 expire, bool *ended);
+
 /* ---- key.c: keys and their values ------------------------------------------------ */
 
 enum redis_type {
@@ -179,12 +256,6 @@ enum redis_type {
 	REDIS_HASH,
 	REDIS_LIST,
 };
-
-/*
- * Buffer size for a record's name, which is its key in the store. A name can be longer than its
- * Redis key, because of the escaping and the prefixes that key.c describes.
- */
-#define REDIS_NAME_MAX	PBFT_KV_KEY_MAX
 
 struct redis_key {
 	u8 name[REDIS_NAME_MAX];	/* name of the key's main record */
@@ -196,7 +267,8 @@ struct redis_key {
 	enum redis_type type;
 	u64 expire;		/* expiry time in ms since 1970; 0: never */
 	u64 id, changes;	/* id of a hash or list, and how often it was modified */
-	u64 first, size;	/* position of a list's first element, and the number of elements */
+	u64 first;		/* position of a list's first element; 0 in a counted hash */
+	u64 size;		/* the number of elements */
 	MDB_val value;		/* value of a string; valid until the next write */
 };
 
@@ -224,7 +296,8 @@ int redis_move(struct redis *r, struct redis_key *from, struct redis_key *to);
 int redis_count(struct redis *r, u64 *keys);
 /* Count the keys whose expiry time was set from cluster version 6 on. */
 int redis_count_expiring(struct redis *r, u64 *keys);
-int redis_mark(struct redis *r, const struct redis_key *k, u8 mark[PBFT_REDIS_MARK]);
+/* Store the metadata of @k, without that counting as a write of the key. */
+int redis_save_record(struct redis *r, struct redis_key *k);
 
 /*
  * redis_new_id() allocates the id of a hash or list. redis_save() stores the metadata of a hash or
@@ -239,16 +312,45 @@ int redis_save(struct redis *r, struct redis_key *k);
 int redis_unlink_elements(struct redis *r, const struct redis_key *k);
 /* If the key @k does not exist, initialize it as an empty hash or list of @type with a new id. */
 int redis_begin(struct redis *r, struct redis_key *k, enum redis_type type);
-/* Report a malformed or missing record, and return -EIO. */
-int redis_damaged(struct redis *r);
-/* Write or delete one record. Deleting a missing record is not an error. */
-int redis_put(struct redis *r, const void *key, u32 klen, const void *value, u32 vlen);
-int redis_delete(struct redis *r, const void *key, u32 klen);
+
+/* ---- watch.c --------------------------------------------------------------------- */
+
+/* Get what WATCH returns for @k. It differs after every write of that key. */
+int redis_mark(struct redis *r, const struct redis_key *k, u8 mark[PBFT_REDIS_MARK]);
+/* Abort the transactions that watch @k. */
+int redis_touch(struct redis *r, const struct redis_key *k);
+
+/* ---- listing.c: the journal of KEYS ---------------------------------------------- */
+
+/* Call this when @k is created, is deleted, or gets another expiry time. */
+int redis_journal_add(struct redis *r, const struct redis_key *k);
+/* Make all listings begin again. */
+int redis_journal_end(struct redis *r);
+/* Get the number of the first entry that is not dead, and whether the journal should be ended. */
+int redis_journal_state(struct redis *r, u64 *first, bool *unused);
+
+/* ---- recount.c: hashes from before cluster version 7 ----------------------------- */
+
+static inline bool redis_is_uncounted(const struct redis *r, const struct redis_key *k)
+{
+	return r->exact && k->type == REDIS_HASH && k->first;
+}
+
+int redis_hash_is_empty(struct redis *r, const struct redis_key *k, bool *empty);
+/* Make k->size right. If that stops the command, redis_count_more() must follow its rollback. */
+int redis_count_hash(struct redis *r, struct redis_key *k);
+int redis_count_more(struct redis *r);
+/* Call this when the field with the record @name is added (@by is 1) or deleted (-1). */
+int redis_tally_adjust(struct redis *r, const struct redis_key *k, const u8 *name, u32 len, int by);
+int redis_tally_delete(struct redis *r, u64 id);
+/* Return 1 if the sweeps have not checked all hashes yet. redis_recount() checks some. */
+int redis_needs_recount(struct redis *r);
+int redis_recount(struct redis *r, bool *more);
 
 /* ---- walk.c: iterating over keys ------------------------------------------------- */
 
 struct redis_walk {
-	struct pbft_pairs pairs;
+	struct redis_pairs pairs;
 	struct redis *r;
 	const u8 *prefix;
 	u32 plen;
@@ -294,7 +396,7 @@ int redis_scan_end(struct redis *r, struct redis_scan *s);
 
 /* ---- clean.c: removing dead data ------------------------------------------------- */
 
-/* Remove some expired keys, and some elements of deleted hashes and lists. */
+/* Remove one portion of each kind of dead data. */
 int redis_clean(struct redis *r);
 /* Remove more of them after an operation that has written or deleted @writes records. */
 int redis_clean_after(struct redis *r, u32 writes);

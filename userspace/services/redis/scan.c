@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The redis service: SCAN, FLUSHALL and the code shared with HSCAN, all of which work in bounded
- * steps. The reply to a scan is the cursor to continue from, or nil, followed by the matches.
+ * The redis service: SCAN, the code that it shares with HSCAN, and FLUSHALL. A scan works in
+ * bounded steps. Its reply is the cursor to continue from, or nil, followed by the matches.
  */
 #include "redis.h"
 
@@ -115,7 +115,8 @@ int redis_cmd_scan(struct redis *r)
 #define FLUSH_KEYS	64
 #define FLUSH_BYTES	(PBFT_OP_WRITES_MAX / 4)
 
-int redis_cmd_flushall(struct redis *r)
+/* Before cluster version 7, each operation deletes only some keys. */
+static int flush_some(struct redis *r)
 {
 	u8 name[FLUSH_KEYS][REDIS_NAME_MAX];
 	u32 len[FLUSH_KEYS], count = 0, bytes = 0, i;
@@ -138,4 +139,11 @@ int redis_cmd_flushall(struct redis *r)
 		ret = redis_peek(r, name[i], len[i], &k) ?: redis_remove(r, &k);
 	return ret ?: more ? redis_reply_bulk(r, name[count - 1], len[count - 1]) :
 			     redis_reply_nil(r);
+}
+
+int redis_cmd_flushall(struct redis *r)
+{
+	if (!r->exact)
+		return flush_some(r);
+	return redis_new_generation(r) ?: redis_journal_end(r) ?: redis_reply_nil(r);
 }

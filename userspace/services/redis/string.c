@@ -61,7 +61,7 @@ enum { EX, PX, EXAT, PXAT };
 static int expire_arg(struct redis *r, u32 arg, int how, u64 *expire)
 {
 	const s64 unit = how == EX || how == EXAT ? 1000 : 1;
-	const s64 from = how == EX || how == PX ? r->now : 0;
+	const s64 from = how == EX || how == PX ? r->latest : 0;
 	s64 v;
 	const int ret = redis_integer_arg(r, arg, &v);
 
@@ -75,10 +75,20 @@ static int expire_arg(struct redis *r, u32 arg, int how, u64 *expire)
 
 struct set {
 	u64 expire;
+	u32 arg;		/* the argument that has the time, and its kind */
+	int how;
 	bool timed, keep, nx, xx, get, persist;
 };
 
-/* If argument *@i is EX, PX, EXAT or PXAT, set *@found, advance *@i and parse the time there. */
+static int parse_time(struct redis *r, struct set *o)
+{
+	return o->timed ? expire_arg(r, o->arg, o->how, &o->expire) : 0;
+}
+
+/*
+ * If argument *@i is EX, PX, EXAT or PXAT, set *@found and advance *@i. From cluster version 7 on,
+ * the option may be repeated, and only its last time is parsed.
+ */
 static int time_option(struct redis *r, u32 *i, struct set *o, bool *found)
 {
 	static const char *const names[] = { "ex", "px", "exat", "pxat" };
@@ -89,10 +99,12 @@ static int time_option(struct redis *r, u32 *i, struct set *o, bool *found)
 	*found = how <= PXAT;
 	if (!*found)
 		return 0;
-	if (o->timed || o->keep || o->persist || ++*i == r->argc)
+	if ((o->timed && (!r->exact || how != o->how)) || o->keep || o->persist || ++*i == r->argc)
 		return redis_syntax(r);
 	o->timed = true;
-	return expire_arg(r, *i, how, &o->expire);
+	o->arg = *i;
+	o->how = how;
+	return r->exact ? 0 : parse_time(r, o);
 }
 
 static int set_options(struct redis *r, struct set *o)
@@ -126,7 +138,7 @@ int redis_cmd_set(struct redis *r)
 	struct set o = { 0 };
 	struct redis_key k;
 	bool set;
-	int ret = set_options(r, &o) ?:
+	int ret = set_options(r, &o) ?: parse_time(r, &o) ?:
 		  (o.get ? find_string(r, 1, &k) : redis_find(r, r->argv[1], &k));
 
 	if (ret)
@@ -192,13 +204,15 @@ int redis_cmd_getex(struct redis *r)
 		ret = time_option(r, &i, &o, &found);
 		if (ret || found)
 			continue;
-		if (o.timed || o.persist || !redis_is(r->argv[i], "persist"))
+		if (o.timed || (o.persist && !r->exact) || !redis_is(r->argv[i], "persist"))
 			return redis_syntax(r);
 		o.persist = true;
 	}
 	if (!ret)
 		ret = find_string(r, 1, &k) ?: reply_value(r, &k);
-	return ret || !k.exists || r->argc == 2 ? ret : redis_set_expire(r, &k, o.expire);
+	if (ret || !k.exists || r->argc == 2)
+		return ret;
+	return parse_time(r, &o) ?: redis_set_expire(r, &k, o.expire);
 }
 
 static int set_many(struct redis *r)

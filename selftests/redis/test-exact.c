@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The rules of cluster version 7 for the service redis: clocks, WATCH, FLUSHALL, KEYS and hashes. */
+#include <linux/unaligned.h>
+#include <stdio.h>
+
+#include "../unit/tap.h"
+#include "execute.h"
+#include "services/redis/redis.h"
+
+static struct test_op op;
+
+static void open_store(u32 version)
+{
+	static u32 opened;
+	char name[16];
+
+	pbft_store_close(test_db);
+	snprintf(name, sizeof(name), "db%u", opened++);
+	test_redis_open(name);
+	test_redis_enable(version);
+}
+
+static struct test_result run(u8 flags, const char *command)
+{
+	test_op_begin(&op, flags, NULL, 0);
+	test_op_add(&op, command);
+	return test_run(op.b, op.len);
+}
+
+static bool is_busy(struct test_result r)
+{
+	return r.status == PBFT_ST_APP_ERROR && pbft_is_busy_text(r.data, r.len);
+}
+
+/* Run @format with each number below @count, which is a multiple of 500. */
+static void repeat(u32 count, const char *format)
+{
+	char line[64];
+
+	for (u32 i = 0; i < count; i++) {
+		if (!(i % 500))
+			test_op_begin(&op, 0, NULL, 0);
+		snprintf(line, sizeof(line), format, i);
+		test_op_add(&op, line);
+		if (i % 500 == 499)
+			test_run(op.b, op.len);
+	}
+}
+
+/* Return false if the daemons would never stop sending sweeps. */
+static bool sweep_all(void)
+{
+	for (u32 i = 0; i < 1000; i++) {
+		if (!redis_needs_sweep(test_db, test_now * 1000000))
+			return true;
+		test_sweep(i % 4);
+	}
+	return false;
+}
+
+/* ---- clocks ---------------------------------------------------------------------- */
+
+static u8 kv_get(const char *key)
+{
+	return *test_run(op.b, pbft_kv_get(op.b, sizeof(op.b), key, strlen(key))).data;
+}
+
+static void test_fast_primary(void)
+{
+	open_store(7);
+	redis_returns("SET lock 1 PX 30000", "+OK");
+	test_primary_lead = 45000;
+	ok(redis_returns("SET lock 2 NX;DBSIZE;TTL lock", "$-1 :1 :29"),
+	   "a fast primary ends no key");
+	ok(redis_returns("PEXPIREAT lock 1000000020000;EXISTS lock", ":1 :1"),
+	   "nor does it make a date count as past");
+	ok(kv_get("lock") == PBFT_KV_OK, "nor does it end a key for pbft-kv");
+	test_without_clock = true;
+	ok(redis_returns("GET lock", "$1 1"), "or for a gateway that sends no clock");
+	ok(is_busy(run(PBFT_REDIS_MAY_ASK, "GET lock")), "a gateway that has one is asked for it");
+	test_without_clock = false;
+
+	test_primary_lead = 0;
+	test_now += 45000;
+	test_sweep(0);
+	test_sweep(0);
+	ok(redis_returns("DBSIZE", ":1"), "the sweeps of one voter remove no key");
+	test_sweep(1);
+	ok(redis_returns("DBSIZE", ":0"), "those of f + 1 voters do");
+}
+
+static void test_other_clocks(void)
+{
+	open_store(7);
+	test_primary_lead = -45000;
+	redis_returns("SET a 1 EX 30;SET b 1;EXPIRE b 30", "+OK +OK :1");
+	ok(redis_returns("SET c 1;EXPIRE c 0;EXISTS c", "+OK :1 :0"), "a time of 0 deletes a key");
+	test_primary_lead = 0;
+	test_now += 30000;
+	ok(redis_returns("EXISTS a b", ":2"), "a slow primary shortens no time to live");
+	test_now += 3600000;
+	test_primary_lead = -3600000;
+	ok(redis_returns("EXISTS a b", ":2"), "a fast gateway ends no key");
+	ok(redis_returns("SET c 1 EX 10", "+OK"), "it sets a time to live");
+	test_now -= 3600000 - 70001;
+	test_primary_lead = 0;
+	ok(redis_returns("EXISTS a b c", ":0"), "which it lengthens by at most ClockSkew");
+}
+
+/* ---- WATCH ----------------------------------------------------------------------- */
+
+static u8 marks[5 + PBFT_REDIS_MARK] = { 1, 0, 0, 0, 'w' };
+
+static void watch(void)
+{
+	memcpy(marks + 5, run(0, "WATCH w").data + PBFT_REDIS_RESULT_HEAD + 9, PBFT_REDIS_MARK);
+}
+
+static bool aborts(void)
+{
+	test_op_begin(&op, PBFT_REDIS_ATOMIC, marks, sizeof(marks));
+	test_op_add(&op, "PING");
+	return *test_run(op.b, op.len).data;
+}
+
+static void test_watch(void)
+{
+	u64 used;
+
+	open_store(7);
+	watch();
+	repeat(5000, "SET k%u 1");
+	redis_returns("DEL w;FLUSHALL x", ":0 $-1");
+	run(0, "WATCH w");
+	ok(!aborts(), "only a write of the watched key aborts a transaction");
+	redis_returns("SET w 1;DEL w", "+OK :1");
+	run(0, "WATCH w");
+	ok(aborts(), "a key that comes and goes does so, even if another client watches it again");
+	watch();
+	test_run(op.b, pbft_kv_put(op.b, sizeof(op.b), "w", 1, "1", 1));
+	test_run(op.b, pbft_kv_delete(op.b, sizeof(op.b), "w", 1));
+	ok(aborts(), "so do the writes of pbft-kv");
+	redis_returns("SET w 1", "+OK");
+	watch();
+	redis_returns("FLUSHALL x", "$-1");
+	ok(aborts(), "and a FLUSHALL that deletes the key");
+
+	sweep_all();
+	watch();
+	repeat(16000, "WATCH a%05u");
+	ok(!aborts(), "a WATCH outlasts that of 16000 other keys");
+	repeat(1000, "WATCH b%05u");
+	used = test_db->used;
+	test_db->limit = used;
+	repeat(1000, "WATCH c%05u");
+	ok(aborts() && test_db->used == used, "the records of WATCH are bounded");
+	watch();
+	ok(!aborts(), "WATCH works in a full store");
+}
+
+/* ---- FLUSHALL -------------------------------------------------------------------- */
+
+static void test_flush(void)
+{
+	open_store(6);
+	repeat(3000, "SET k%u ~100 EX 100");
+	redis_returns("HSET h f v;RPUSH \\00 a;SET \"\" 1", ":1 :1 +OK");
+	test_redis_enable(7);
+	test_db->limit = test_db->used;
+	test_op_begin(&op, PBFT_REDIS_ATOMIC, NULL, 0);
+	test_op_add(&op, "FLUSHALL x");
+	test_op_add(&op, "ECHO ~30000");
+	op.b[op.len++] = 0;
+	ok(test_run(op.b, op.len).status && redis_returns("DBSIZE", ":3003"),
+	   "a FLUSHALL that is rolled back deletes nothing");
+	ok(redis_returns("FLUSHALL x;DBSIZE;EXISTS k1 h \\00 \"\"", "$-1 :0 :0"),
+	   "one FLUSHALL empties a full store");
+	ok(redis_returns("SET k1 ~60000;HSET h g v;HKEYS h", "+OK :1 *1 $1 g"),
+	   "its keys make room for new ones");
+	redis_returns("FLUSHALL x;SET k2 1;HSET h a b", "$-1 +OK :1");
+	ok(sweep_all() && test_db->used < 500, "sweeps remove all earlier generations");
+	ok(redis_returns("SCAN \"\" 9 * \"\";HGETALL h", "*2 $-1 *2 $1 h $2 k2 *2 $1 a $1 b"),
+	   "and leave the current one");
+}
+
+/* ---- KEYS ------------------------------------------------------------------------ */
+
+static struct pbft_redis_page page;
+
+/* Get the next page of a listing. Return the last millisecond that it gives for "a", or -2. */
+static s64 next_page(void)
+{
+	char line[16 + 3 * sizeof(page)] = "KEYS ";
+	struct test_result r;
+	const u8 *entry;
+
+	for (u32 i = 0; i < sizeof(page); i++)
+		sprintf(line + strlen(line), "\\%02x", ((u8 *)&page)[i]);
+	r = run(0, strcat(line, " *"));
+	memcpy(&page, r.data + PBFT_REDIS_RESULT_HEAD + strlen("*2\r\n$274\r\n"), sizeof(page));
+	entry = memmem(r.data + sizeof(page), r.len - sizeof(page), "\1\0\0\0a", 5);
+	return entry ? (s64)get_unaligned_le64(entry + 5) : -2;
+}
+
+static void test_keys(void)
+{
+	u64 used;
+
+	open_store(6);
+	ok(redis_returns("KEYS a b", "-ERR unknown command 'KEYS'"), "version 6 has no pages");
+	open_store(7);
+	repeat(25000, "SET k%u 1");
+	used = test_db->used;
+	ok(next_page() == -2 && page.restarted && !page.last, "a listing takes several pages");
+	redis_returns("SET a 1", "+OK");
+	ok(next_page() == -1 && !page.restarted, "it reports a new key that it has passed");
+	redis_returns("PEXPIRE a 9000", ":1");
+	ok(next_page() == (s64)test_now + 9000, "and that key's expiry time");
+	redis_returns("DEL a", ":1");
+	ok(!next_page(), "and its deletion");
+	test_now += 30001;
+	ok(sweep_all() && test_db->used < used + 200, "sweeps remove a journal that nobody reads");
+	ok(next_page() == -2 && page.restarted, "its listing then begins again");
+	for (u32 i = 0; i < 2; i++) {
+		repeat(17000, "SET a%u 1");
+		repeat(17000, "DEL a%u");
+	}
+	ok(next_page() == -2 && page.restarted, "so does one that the journal has overtaken");
+	redis_returns("FLUSHALL x", "$-1");
+	ok(next_page() == -2 && page.restarted && page.last, "and one that meets a FLUSHALL");
+}
+
+/* ---- hashes ---------------------------------------------------------------------- */
+
+static void make_wrong_hashes(void)
+{
+	open_store(6);
+	ok(redis_returns("HSET h a 1 a 2 b 3;HSET ghost a 1 a 2;HDEL ghost a", ":3 :2 :1") &&
+	   redis_returns("HSET large f 1 f 2;DBSIZE", ":2 :3"),
+	   "version 6 counts a repeated field twice");
+	repeat(40000, "HSET large f%u 1");
+	test_redis_enable(7);
+}
+
+static void test_hashes(void)
+{
+	make_wrong_hashes();
+	ok(redis_returns("HSET new a 1 a 2;HGETALL new", ":1 *2 $1 a $1 2"), "version 7 does not");
+	ok(redis_returns("HKEYS h;HLEN h;TYPE ghost", "*2 $1 a $1 b :2 +none"),
+	   "a command corrects a stored size");
+	ok(is_busy(run(PBFT_REDIS_ATOMIC, "HLEN large")), "a large hash takes several operations");
+	redis_returns("HDEL large f f9999;HSET large a 1 b 1 z 1 f1 2", ":2 :3");
+	redis_returns("RENAME large l", "+OK");
+	ok(is_busy(run(0, "HLEN l")) && redis_returns("HLEN l", ":40002"),
+	   "its count follows the writes between them");
+
+	make_wrong_hashes();
+	ok(redis_returns("HDEL h a b;DBSIZE", ":2 :2"), "a hash ends with its last field");
+	ok(sweep_all() && redis_returns("DBSIZE;HLEN large", ":1 :40001"),
+	   "sweeps correct the other hashes");
+}
+
+int main(void)
+{
+	test_begin();
+	test_fast_primary();
+	test_other_clocks();
+	test_watch();
+	test_flush();
+	test_keys();
+	test_hashes();
+	ok(!pbft_store_commit(test_db) && !pbft_store_verify(test_db), "the database verifies: %s",
+	   test_db->err);
+	pbft_store_close(test_db);
+	return done_testing();
+}
