@@ -347,6 +347,9 @@ void conn_run(struct conn *c)
 
 	c->again = false;
 	c->turns = READ_BUDGET;
+	/* One reply to KEYS can exceed the limit while the socket is empty, and so has no event. */
+	if (c->fd >= 0 && c->out.len >= OUT_MAX)
+		write_out(c);
 	while (full && c->fd >= 0 && c->out.len < OUT_MAX) {
 		process_commands(c);
 		full = c->out.len >= OUT_MAX;

@@ -214,11 +214,20 @@ int redis_cmd_llen(struct redis *r)
 	return find_list(r, 1, &k) ?: redis_reply_int(r, k.size);
 }
 
+/* Like Redis, cluster version 7 parses the index only if there is a list. */
+static int find_index(struct redis *r, struct redis_key *k, s64 *i)
+{
+	*i = 0;
+	if (!r->exact)
+		return redis_integer_arg(r, 2, i) ?: find_list(r, 1, k);
+	return find_list(r, 1, k) ?: k->exists ? redis_integer_arg(r, 2, i) : 0;
+}
+
 int redis_cmd_lindex(struct redis *r)
 {
 	struct redis_key k;
 	s64 i;
-	int ret = redis_integer_arg(r, 2, &i) ?: find_list(r, 1, &k);
+	int ret = find_index(r, &k, &i);
 
 	if (ret)
 		return ret;
@@ -230,7 +239,7 @@ int redis_cmd_lset(struct redis *r)
 {
 	struct redis_key k;
 	s64 i;
-	int ret = redis_integer_arg(r, 2, &i) ?: find_list(r, 1, &k);
+	int ret = find_index(r, &k, &i);
 
 	if (ret)
 		return ret;
@@ -376,6 +385,15 @@ struct find {
 	bool many;
 };
 
+static int check_options(struct redis *r, const struct find *f)
+{
+	if (!f->rank || f->rank == -S64_MAX - 1)
+		return redis_error(r, "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list");
+	if (f->count < 0)
+		return redis_error(r, "ERR COUNT can't be negative");
+	return f->maxlen < 0 ? redis_error(r, "ERR MAXLEN can't be negative") : 0;
+}
+
 static int find_options(struct redis *r, struct find *f)
 {
 	s64 *to;
@@ -393,16 +411,12 @@ static int find_options(struct redis *r, struct find *f)
 			return redis_syntax(r);
 		if (i + 1 == r->argc)
 			return redis_syntax(r);
-		ret = redis_integer_arg(r, i + 1, to);
+		ret = redis_integer_arg(r, i + 1, to) ?: r->exact ? check_options(r, f) : 0;
 		if (ret)
 			return ret;
 		f->many |= to == &f->count;
 	}
-	if (!f->rank || f->rank == -S64_MAX - 1)
-		return redis_error(r, "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list");
-	if (f->count < 0)
-		return redis_error(r, "ERR COUNT can't be negative");
-	return f->maxlen < 0 ? redis_error(r, "ERR MAXLEN can't be negative") : 0;
+	return check_options(r, f);
 }
 
 int redis_cmd_lpos(struct redis *r)
