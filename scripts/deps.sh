@@ -63,11 +63,11 @@ etcd='etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3 pat
 	postgresql openssl curl'
 profile='linux-perf'
 tracing='linux-perf bpftrace'
-# The tests use g++ for libpbft's headers, zsh for shell completion, Redis and etcd clients for the
+# The tests use g++ for libpbft's headers, zsh for shell completion, redis-server and clients for the
 # gateways, tshark for the dissector, nftables for NAT, curl and the Prometheus client for the
 # metrics, and valgrind to count instructions.
 units="$torture g++ zsh redis-tools python3-redis libhiredis-dev tshark curl openssl procps xz-utils
-	python3-prometheus-client python3-yaml etcd-client python3-etcd3 python3-etcd3gw python3-h2
+	redis-server python3-prometheus-client python3-yaml etcd-client python3-etcd3 python3-etcd3gw python3-h2
 	nftables valgrind python3-eventlet python3-gevent"
 
 usage()

@@ -216,9 +216,11 @@ def commands(pair: Pair) -> None:
     ops = pair.ops
     pair.votes(b"lm", 1 << 20)
     forms = [b"SET s%d " + b"x" * 500 + b" PX 1", b"HSET h f%d " + b"x" * 500, b"RPUSH l%d a b",
-             b"PEXPIRE l%d 1", b"DEL h l%d", b"INFO %d", b"PERSIST s%d"]
+             b"PEXPIRE l%d 1", b"DEL h l%d", b"INFO %d", b"PERSIST s%d",
+             b"HSET t%d a 1 a 2", b"HGETALL t%d", b"WATCH h s%d", b"KEYS %d *", b"FLUSHALL s99%d",
+             b"SET s%d 1 EX 1 EX 2", b"LINDEX l%d x", b"TTL s%d"]
     for _ in range(600):
-        form = ops.choices(forms, [9, 3, 1, 1, 1, 1, 1])[0]
+        form = ops.choices(forms, [18, 6] + [2] * 5 + [1] * 8)[0]
         op = pipeline([form % ops.randrange(9999) for _ in range(ops.randint(1, 100))])
         pair.call(op)
         pair.read(op)
