@@ -136,7 +136,7 @@ pids="$pids $!"
 check "a service whose execute() fails logs the return value" \
 	within 60 grep -q 'all: execute() has returned 7' log.?
 check "a service whose execute() fails stops its replica" \
-	within 60 grep -q 'the service all has ended with status 1.*"x"' log.?
+	within 60 grep -q 'the service all has ended with status 1.*"evidence"' log.?
 erase_all
 
 check "pbftd reports a service file that does not exist" \

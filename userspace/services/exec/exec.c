@@ -8,6 +8,7 @@
  * Any other failure of the service stops this replica. Refusing the operation would be unsafe then,
  * because a replica with more time or memory may have executed it.
  */
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
