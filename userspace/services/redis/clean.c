@@ -49,6 +49,17 @@ static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, stru
 	return min(ret, 0);
 }
 
+static int remove_all(struct redis *r, const struct names *n)
+{
+	int ret = 0;
+
+	for (u32 i = 0; !ret && i < n->count; i++) {
+		ret = redis_delete(r, n->name[i], n->len[i]);
+		pbft_op_cleaned(r->op, 0);
+	}
+	return ret;
+}
+
 static int remove_stale(struct redis *r, struct names *n, bool *more)
 {
 	const u8 prefix[] = { 0, REDIS_EXPIRE };
@@ -77,7 +88,6 @@ static int remove_elements(struct redis *r, struct names *n, bool *more)
 	u8 gone[REDIS_ID_KEY], element[REDIS_ID_KEY];
 	struct redis_pairs pairs;
 	MDB_val k, v;
-	u32 i;
 	int ret = redis_pairs_start(r, &pairs, prefix, sizeof(prefix), "", 0);
 
 	if (ret)
@@ -94,11 +104,7 @@ static int remove_elements(struct redis *r, struct names *n, bool *more)
 	if (ret <= 0)
 		return ret;
 	*more = true;
-	ret = collect(r, element, sizeof(element), 0, n);
-	for (i = 0; !ret && i < n->count; i++) {
-		ret = redis_delete(r, n->name[i], n->len[i]);
-		pbft_op_cleaned(r->op, 0);
-	}
+	ret = collect(r, element, sizeof(element), 0, n) ?: remove_all(r, n);
 	if (ret || n->count == REDIS_PORTION)
 		return ret;
 	return redis_tally_delete(r, redis_id_of(gone + 2)) ?: redis_delete(r, gone, sizeof(gone));
@@ -120,12 +126,9 @@ static int collect_journal(struct redis *r, struct names *n, bool *unused)
 static int remove_journal(struct redis *r, struct names *n, bool *more)
 {
 	bool unused;
-	int ret = collect_journal(r, n, &unused) ?: unused ? redis_journal_end(r) : 0;
+	const int ret = collect_journal(r, n, &unused) ?: remove_all(r, n) ?:
+			unused ? redis_journal_end(r) : 0;
 
-	for (u32 i = 0; !ret && i < n->count; i++) {
-		ret = redis_delete(r, n->name[i], n->len[i]);
-		pbft_op_cleaned(r->op, 0);
-	}
 	*more |= unused || n->count == REDIS_PORTION;
 	return ret;
 }
