@@ -102,7 +102,7 @@ def reset(connections):
 
 
 def is_linearizable(servers, done, left):
-    """Can Redis, which has executed @done, give the replies of @left in an order that they allow?"""
+    """Can Redis, which has executed @done, give the replies of @left in a possible order?"""
     for call in left:
         if any(other.ended < call.began for other in left):
             continue

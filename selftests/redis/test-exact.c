@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The rules of cluster version 7 for the service redis: clocks, WATCH, FLUSHALL, KEYS and hashes. */
+/* The service redis at cluster version 7: clocks, WATCH, FLUSHALL, KEYS and hashes. */
 #include <linux/unaligned.h>
 #include <stdio.h>
 

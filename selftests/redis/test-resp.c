@@ -100,6 +100,20 @@ static void test_random(uint32_t seed)
 	ok(i == 20000, "the parser survives random input with bounded memory, seed %u", seed);
 }
 
+static bool has_replies(const char *text, uint32_t count)
+{
+	return resp_has_replies((const uint8_t *)text, strlen(text), count);
+}
+
+static void test_replies(void)
+{
+	ok(has_replies("*2\r\n$3\r\n*1\n\r\n$-1\r\n%1\r\n:1\r\n_\r\n*-1\r\n-ERR\r\n", 4),
+	   "nested replies are counted");
+	ok(!has_replies("*2\r\n:1\r\n+OK\r\n", 2) && !has_replies("+OK\r\n+OK\r\n", 1) &&
+	   !has_replies("$9\r\na\r\n", 1) && !has_replies("%9223372036854775807\r\n", 1),
+	   "too few or too many are noticed");
+}
+
 int main(void)
 {
 	const char *seed = getenv("SEED");
@@ -120,6 +134,7 @@ int main(void)
 	check("*1\r\nfoo\r\n", "expected '$', got 'f'");
 	check("PING\r\n*1\r\n$1\r\nabc\r\n", "PING,;a string is longer than was announced");
 	test_large();
+	test_replies();
 	test_random(seed ? strtoul(seed, NULL, 0) : (unsigned long)time(NULL));
 	return done_testing();
 }
