@@ -16,14 +16,14 @@ bool pbft_apply_is_limit_client(const struct pbft_store *st, u32 client)
 				 !st->opts.uses_limit_ids;
 }
 
-bool pbft_ballot_of(const struct pbft_op *op, struct pbft_ballot *b)
+bool pbft_ballot_of(const struct pbft_op *op, struct pbft_ballot *b, struct pbft_voters *voters)
 {
 	const struct pbft_store *st = op->st;
 	const struct pbft_cluster *members = st->members.now;
 	const struct pbft_voter_op *m = op->data;
 
 	*b = (struct pbft_ballot){
-		.voters = members ? PBFT_VOTERS(&members->cfg) : st->opts.voters,
+		.voters = members ? pbft_voters_init(voters, &members->cfg) : st->opts.voters,
 		.epoch = members ? members->cfg.epoch : st->opts.epoch,
 		.voter = op->client % PBFT_N_MAX,
 	};
@@ -37,9 +37,10 @@ bool pbft_ballot_of(const struct pbft_op *op, struct pbft_ballot *b)
 int pbft_voter_op_execute(struct pbft_op *op)
 {
 	const struct pbft_store *st = op->st;
+	struct pbft_voters voters = { 0 };
 	struct pbft_ballot b;
 
-	if (!pbft_ballot_of(op, &b))
+	if (!pbft_ballot_of(op, &b, &voters))
 		return pbft_vote_refuse(op);
 	if (!st->apply->execute_vote)
 		return pbft_store_error(op->st, -EOPNOTSUPP, "this program cannot execute a voter's vote");

@@ -27,8 +27,8 @@ static inline int pbft_vote_refuse(struct pbft_op *op)
 }
 
 bool pbft_apply_is_limit_client(const struct pbft_store *st, u32 client);
-/* Read the vote in @op, which comes from such a client. Return false if it is invalid. */
-bool pbft_ballot_of(const struct pbft_op *op, struct pbft_ballot *b);
+/* Read the vote in @op of such a client, or return false. b->voters may point to @voters. */
+bool pbft_ballot_of(const struct pbft_op *op, struct pbft_ballot *b, struct pbft_voters *voters);
 /* Execute an operation of such a client. Return 0, or -errno with a message in st->err. */
 int pbft_voter_op_execute(struct pbft_op *op);
 /* Enter @b in @vote[], the voters' last votes, which were cast in *@epoch. */

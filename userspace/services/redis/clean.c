@@ -9,6 +9,7 @@
  * - when the store has no room for a command;
  * - in a sweep, which the daemons submit while there is dead data.
  */
+#include "core/base/quorum.h"
 #include "lib/util/clock.h"
 #include "redis.h"
 
@@ -189,8 +190,9 @@ int redis_sweep(struct pbft_op *op)
 	struct redis r = {
 		.op = op, .exact = pbft_batch_has(op->st, EXACT_REDIS), .work_max = U64_MAX,
 	};
+	struct pbft_voters voters = { 0 };
 	struct pbft_ballot b;
-	int ret = r.exact && pbft_ballot_of(op, &b) ? redis_count_clock(&r, &b) : 0;
+	int ret = r.exact && pbft_ballot_of(op, &b, &voters) ? redis_count_clock(&r, &b) : 0;
 
 	ret = ret ?: redis_load_generation(&r) ?: redis_set_times(&r, 0) ?:
 	      clean_up_to(&r, SWEEP_WRITES, U64_MAX) ?: redis_recount(&r, &r.has_dead);
