@@ -24,13 +24,13 @@ ready()
 	done
 )
 
-# expire REPLICA...: backdate their bundles, which can then rejoin the cluster but not begin it
-expire()
+# begin REPLICA...: tell them that their empty volumes are those of a new cluster
+begin()
 (
 	for replica; do
-		bundle=$(kubectl -n kpbft get secret "$replica" -o 'go-template={{.data.bundle | base64decode}}') &&
-			bundle=$(printf '%s\n' "$bundle" | pbftctl expire -) &&
-			printf '%s\n' "$bundle" | secret "$replica" --from-file=bundle=/dev/stdin || exit
+		kubectl -n kpbft wait --for=create "pod/$replica-0" --timeout=10m >/dev/null &&
+			kubectl -n kpbft wait '--for=jsonpath={.status.phase}=Running' "pod/$replica-0" --timeout=10m >/dev/null &&
+			kubectl -n kpbft exec "$replica-0" -- pbftctl begin /var/lib/pbft/r/db --timeout 10min || exit
 	done
 )
 

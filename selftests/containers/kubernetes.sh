@@ -68,7 +68,7 @@ check "the directory of another cluster is refused" fails_with 'another cluster'
 
 lose_volume pbft-1 && within 600 has_events 2 'ready pbft-1-0' && all_ready
 ok $? "a replica that loses its volume in the first epoch returns by itself" || give_up "it is lost"
-check "its bundle could not have begun the cluster again" grep -q 'but not begin one' logs/pbft-1-0
+check "it has not begun the cluster again" grep -q 'has joined before' logs/pbft-1-0
 check "the budget allows an eviction while all are ready" within 600 quiet evict pbft-0-0
 
 follow 'snapshot verify'

@@ -41,6 +41,7 @@ start_joined()
 		pbftctl join "$(bundle $n)" --userspace --dir "m$n" --run >"log.$n" 2>&1 &
 		echo $! >"pid.$n"
 		pids="$pids $!"
+		ctl begin "$(db $n)" || bail "$(cat err)"
 	done
 	logs 1 'cluster version is now' || bail "the cluster does not start: $(tail -n 1 log.1)"
 	pbft-etcd -c app/cluster.conf -k app/client.key -l "$endpoint" 2>log.gateway &

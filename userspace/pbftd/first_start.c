@@ -32,13 +32,22 @@ struct first_start {
 	u64 asked_running;	/* those of them that we have since asked for their relayed lists */
 	u64 unconfirmed_since;	/* when more than f of those had first answered in vain */
 	bool epoch_ended;
+	bool held;		/* the operator has not said that the cluster is new */
 	u64 began, log_at;
 	char logged[PBFT_ERR_MAX];
 };
 
-static void marker_path(const struct pbft_node_config *p, char path[PATH_MAX])
+static const char *marker_path(const struct pbft_node_config *p, bool held, char path[PATH_MAX])
 {
-	snprintf(path, PATH_MAX, "%s/" PBFT_JOIN_FILE, p->dir);
+	snprintf(path, PATH_MAX, "%s/%s", p->dir, held ? PBFT_HELD_JOIN_FILE : PBFT_JOIN_FILE);
+	return path;
+}
+
+static bool has_marker(const struct pbft_node_config *p, bool held)
+{
+	char path[PATH_MAX];
+
+	return !access(marker_path(p, held, path), F_OK);
 }
 
 /* ---- storing the lists ----------------------------------------------------------------- */
@@ -109,6 +118,26 @@ static bool runs_without_lists(struct first_start *f, u64 now)
 
 /* ---- saying what we wait for ----------------------------------------------------------- */
 
+static void log_if_new(struct first_start *f, u64 now, const char *text)
+{
+	if (now < f->log_at || !strcmp(text, f->logged))
+		return;
+	f->log_at = now + LOG_INTERVAL;
+	snprintf(f->logged, sizeof(f->logged), "%s", text);
+	pbft_log(LOG_NOTICE, "%s", text);
+}
+
+static void waits_for_operator(struct first_start *f, u64 now)
+{
+	static const char reason[] = "this replica has started on an empty volume, and has found no cluster to rejoin";
+	static const char remedy[] = "If the cluster is new, run pbftctl begin on each machine. If it has had data, mount the right volumes, start the other replicas, or restore a backup.";
+	char text[sizeof(f->logged)];
+
+	pbft_activity_set(f->activity, PBFT_AWAITS_VOTERS, "%s.\n%s", reason, remedy);
+	snprintf(text, sizeof(text), "%s. %s", reason, remedy);
+	log_if_new(f, now, text);
+}
+
 /* Log the @reason for the wait if it is new, and give it to pbftctl doctor. */
 static void waits(struct first_start *f, u64 now, u64 voters, const char *reason,
 		  const char *remedy)
@@ -119,11 +148,7 @@ static void waits(struct first_start *f, u64 now, u64 voters, const char *reason
 	pbft_node_endpoint(where, &f->p->cluster->replicas[__ffs64(voters)]);
 	pbft_activity_set(f->activity, PBFT_AWAITS_VOTERS, "%s. Replica %u is at %s.\n%s", text,
 			  (u32)__ffs64(voters), where, remedy);
-	if (now < f->log_at || !strcmp(text, f->logged))
-		return;
-	f->log_at = now + LOG_INTERVAL;
-	strcpy(f->logged, text);
-	pbft_log(LOG_NOTICE, "%s", text);
+	log_if_new(f, now, text);
 }
 
 /* One missing voter keeps all lists incomplete, so name only the voters that are the cause. */
@@ -139,7 +164,9 @@ static void explain(struct first_start *f, u64 awaited, u64 now)
 	/* A replica that runs may have the cluster's data, so it is never at fault here. */
 	foreign &= ~f->running;
 	disputing &= ~f->running;
-	if (absent & unresolved)
+	if (f->held)
+		waits_for_operator(f, now);
+	else if (absent & unresolved)
 		waits(f, now, absent & unresolved, ", whose name does not resolve here",
 		      "Check DNS and /etc/hosts. A name stands for its IPv4 address; for IPv6, run pbftctl init again with names in brackets, as [NAME]:7000.");
 	else if (absent)
@@ -147,7 +174,7 @@ static void explain(struct first_start *f, u64 awaited, u64 now)
 		      "Run pbftctl join on each such machine. If its daemon runs already, open its port for TCP and UDP in the firewall.");
 	else if (foreign)
 		waits(f, now, foreign, ", where a daemon answers that has not joined this cluster",
-		      "It has a bundle of another pbftctl init, or was started without join. " IF_IT_WAITS " with this cluster's bundle. Otherwise keep its files, because they may hold a cluster's data.");
+		      "It waits for pbftctl begin, has a bundle of another pbftctl init, or was started without join. " IF_IT_WAITS " with this cluster's bundle. Otherwise keep its files, because they may hold a cluster's data.");
 	else if (disputing)
 		waits(f, now, disputing, ", whose list has a nonce that its owner has not signed",
 		      "That machine is faulty, or another one has joined twice. " IF_IT_WAITS " again with its bundle.");
@@ -207,9 +234,12 @@ static int decide(struct first_start *f, struct daemon *d)
 
 	for (;;) {
 		const u64 now = now_ns(), awaited = pbft_join_lists_awaited(&f->lists);
-		const int rc = publish(f);
+		int rc;
 
-		if (rc || !awaited || f->epoch_ended || runs_without_lists(f, now))
+		/* No voter can begin without our list. One that has joined before only rejoins. */
+		f->held = !has_marker(f->p, false) && !pbft_joined_before(&f->lists);
+		rc = f->held ? 0 : publish(f);
+		if (rc || (!awaited && !f->held) || f->epoch_ended || runs_without_lists(f, now))
 			return rc;
 		if (now >= ask_at) {
 			if (ask_at)
@@ -231,8 +261,9 @@ static int load_nonce(struct first_start *f)
 	u8 *data;
 	int ret;
 
-	marker_path(f->p, path);
-	ret = pbft_file_read(path, sizeof(f->nonce), &data, &len);
+	ret = pbft_file_read(marker_path(f->p, true, path), sizeof(f->nonce), &data, &len);
+	if (ret == -ENOENT)
+		ret = pbft_file_read(marker_path(f->p, false, path), sizeof(f->nonce), &data, &len);
 	if (ret == -ENOENT)
 		return 0;
 	if (!ret) {
@@ -248,10 +279,7 @@ static int load_nonce(struct first_start *f)
 
 bool pbft_first_start_is_due(const struct pbft_node_config *p)
 {
-	char path[PATH_MAX];
-
-	marker_path(p, path);
-	return pbft_has_admins(p) && !access(path, F_OK);
+	return pbft_has_admins(p) && (has_marker(p, true) || has_marker(p, false));
 }
 
 int pbft_first_start(struct daemon *d, bool *genesis)
@@ -268,7 +296,7 @@ int pbft_first_start(struct daemon *d, bool *genesis)
 	pbft_notify_ready();
 	pbft_notify("STATUS=Waits for the other machines to join");
 	rc = load_lists(&f) ?: decide(&f, d);
-	*genesis = !rc && !f.epoch_ended && !pbft_join_lists_awaited(&f.lists) &&
+	*genesis = !rc && !f.held && !f.epoch_ended && !pbft_join_lists_awaited(&f.lists) &&
 		   !pbft_joined_before(&f.lists);
 	pbft_cert_fetch_end(&f.ask_lists);
 	pbft_cert_fetch_end(&f.ask_relay);
@@ -284,16 +312,21 @@ int pbft_first_start(struct daemon *d, bool *genesis)
 	return 0;
 }
 
-int pbft_first_start_done(struct pbft_node_config *p)
+static int remove_marker(struct pbft_node_config *p, bool held)
 {
 	char path[PATH_MAX];
 	int rc;
 
-	if (!p->cluster || !pbft_has_admins(p))
-		return 0;
-	marker_path(p, path);
+	marker_path(p, held, path);
 	rc = !unlink(path) ? pbft_file_sync_name(path) : errno == ENOENT ? 0 : -errno;
 	if (rc)
 		snprintf(p->err, sizeof(p->err), "%.300s cannot be removed: %s", path, strerror(-rc));
 	return rc;
+}
+
+int pbft_first_start_done(struct pbft_node_config *p)
+{
+	if (!p->cluster || !pbft_has_admins(p))
+		return 0;
+	return remove_marker(p, true) ?: remove_marker(p, false);
 }

@@ -6,6 +6,9 @@
  * The voters therefore exchange signed lists by TCP (membership/join_lists.h). They detect a
  * repeated join as long as one correct voter has kept its list. The replica then starts as one that
  * has lost the record of its votes. It does so too if the others run and have lost their lists.
+ *
+ * If all have lost their disks, nothing tells them that their cluster has run. So a replica that was
+ * installed unattended, by join --run, signs no list before pbftctl begin.
  */
 #ifndef PBFT_PBFTD_FIRST_START_H
 #define PBFT_PBFTD_FIRST_START_H

@@ -93,6 +93,8 @@ class Machine:
                     *(["--genesis"] if genesis else [])]
         current = self.programs == PROGRAMS
         if current and not self.in_kernel and not self.forger:
+            if genesis:
+                self._join()
             return [str(PROGRAMS / "pbftctl"), *self._join_with, "--run", "--"]
         # A tool for configuration management joins at each start.
         if not self._command or (current and self._rng.random() < 0.5):

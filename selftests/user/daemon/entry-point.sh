@@ -37,7 +37,19 @@ check "a daemon that waits for the others is live" within 120 answers 0 livez 20
 check "but not ready" answers 0 readyz 503
 check_is "the process has become the daemon" "$(cat "/proc/$(cat pid.0)/comm")" pbftd
 for n in 1 2 3; do enter $n; done
-check "all replicas become ready" are_ready 0 1 2 3
+check "empty volumes wait for the operator" logs 3 'empty volume.*pbftctl begin'
+pbftctl doctor m3 >out 2>&1
+check "doctor says so too" grep -q 'pbftctl begin' out
+for n in 0 1 2; do ctl begin "$(db $n)" || bail "$(cat err)"; done
+check "begin can be repeated" ctl begin "$(db 0)"
+stop 3 && enter 3
+logs 3 'empty volume' && logs 0 'waits for replica 3'
+ok $? "a restart is no consent, and the others wait for it"
+check "begin names a wrong directory" exits 3 DIR/r/db pbftctl begin m3 --timeout 0.1
+ctl begin "$(db 3)"
+check "all replicas become ready after the last begin" are_ready 0 1 2 3
+ctl begin "$(db 3)"
+check "a later begin does nothing" grep -q 'started already' out
 app put key value || bail "no answer"
 
 stop 0 1 2 3

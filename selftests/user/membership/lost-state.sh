@@ -16,7 +16,7 @@ copy_all() { stop 0 1 2 3 && rm -rf copy && mkdir copy && cp -a m? copy && for m
 go_back() { stop 0 1 2 3 && rm -r m? && cp -a copy/m? . && for m in 0 1 2 3; do run $m; done; }
 erases_nothing() { ! grep -i -e 'remove ' -e 'delete ' -e ' away' found; }
 
-# empty_volume I [OPTION...]: the machine starts as after join --run with an old bundle
+# empty_volume I [OPTION...]: the machine starts without a record of its join
 empty_volume()
 {
 	pbftctl join "$(bundle "$1")" --userspace --dir "m$1" >"command.$1" &&

@@ -132,30 +132,4 @@ if [ ! -d /sys/module/pbft ]; then
 	done
 	says 1 'kernel.*module' up r
 fi
-
-# begins SED: does the bundle begin its cluster after this edit? pbftd only prints its version.
-begins()
-{
-	rm -rf volume && sed "$1" named/m1.bundle >edited &&
-		pbftctl join edited --dir volume --run -- --version >out 2>err &&
-		[ -d volume/r/db/members ]
-}
-# stops PATTERN SED: the bundle does not begin its cluster, and join says this
-stops() { ! begins "$2" && grep -q -e "$1" err; }
-
-check "a new bundle begins its cluster" begins ''
-# shellcheck disable=SC2016 # for sed
-for edit in 's/^# Made at .*/# Made at 0/' 's/^# Made at .*/#made  AT: 1 /' '$a # Made at 1' \
-	'1i # Made at 1' '$a Made at 1' '0,/^$/s//# Made at 1\n/'; do
-	check "the date is obeyed after $(printf %s "$edit" | tr -d '#\134')" stops 'has expired' "$edit"
-done
-check "so is an old one" stops 'three days' 's/^# Made at .*/# Made at 1000/'
-check "a date in milliseconds lifts no limit" stops 'far ahead' 's/^# Made at .*/&000/'
-check "a date in another form is refused" stops 'pbftctl expire' 's/^# Made at .*/# Made at 2020-01-01/'
-begins '/^# Made at/d' && grep -q 'no date.*pbftctl expire' err
-ok $? "a bundle without a date works, with a warning"
-pbftctl expire - <named/m1.bundle >piped && pbftctl expire named/*.bundle
-check "expire ends the period" stops 'has expired' ''
-check "it does the same in a pipe" cmp piped named/m1.bundle
-says 0 'has expired' join named/m2.bundle --dir m2
 done_testing

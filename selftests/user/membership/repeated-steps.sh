@@ -25,7 +25,6 @@ enter 3 missing
 check "a volume that has joined starts without its bundle" votes 3
 check "an empty one names the Secret" exits 1 Secret pbftctl join missing --dir empty --run
 
-ctl expire cluster/127*.bundle
 cp -r cluster first
 empty_pod 3
 check "an old bundle rejoins a running cluster" votes 3
@@ -53,6 +52,8 @@ check "a compressed snapshot" exits 1 gunzip pbftctl snapshot verify next.gz
 stop 0 1 2 3
 from=first
 for n in 0 1 2 3; do empty_pod $n; done
-check "old bundles on four empty volumes say what to do" logs 0 'run pbftctl init again'
-check "and the replicas do not vote" logs 0 'no record of earlier votes'
+check "old bundles on four empty volumes say what to do" logs 0 'empty volume.*restore a backup'
+for n in 1 2 3; do logs $n 'empty volume'; done
+check "and they do not begin the cluster again" exits 3 . \
+	pbft-kv -c first/cluster.conf -k first/client.key -t 2 get first
 done_testing

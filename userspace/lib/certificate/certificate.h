@@ -61,6 +61,8 @@ enum pbft_cert_kind {
  * directory "members".
  */
 #define PBFT_JOIN_FILE		"joining"
+/* join --run gives that file this name instead, until pbftctl begin renames it. */
+#define PBFT_HELD_JOIN_FILE	"held"
 #define PBFT_JOIN_NONCE_LEN	32	/* length of a PBFT_CERT_JOIN nonce in hex digits */
 
 #define PBFT_FAILURE_KINDS	4

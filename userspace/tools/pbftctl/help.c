@@ -9,7 +9,7 @@ static const struct group {
 	const struct command *commands[14];	/* ends with NULL */
 } groups[] = {
 	{ "Look at the cluster", { &cmd_cluster, &cmd_doctor, &cmd_members } },
-	{ "Set it up, and change it", { &cmd_init, &cmd_join, &cmd_invite, &cmd_apply, &cmd_expire } },
+	{ "Set it up, and change it", { &cmd_init, &cmd_join, &cmd_begin, &cmd_invite, &cmd_apply } },
 	{ "Look after a replica, on its machine", {
 		&cmd_snapshot, &cmd_top, &cmd_show, &cmd_wait, &cmd_step_down, &cmd_compact, &cmd_recover,
 	} },

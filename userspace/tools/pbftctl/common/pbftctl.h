@@ -31,7 +31,7 @@ extern const struct command cmd_check, cmd_cluster, cmd_del, cmd_doctor, cmd_dow
 	cmd_genkey, cmd_journal, cmd_monitor, cmd_pubkey, cmd_recover, cmd_reload, cmd_rotate_key,
 	cmd_setconf, cmd_show, cmd_showconf, cmd_syncconf, cmd_top, cmd_trace, cmd_up, cmd_wait;
 extern const struct command cmd_apply, cmd_change, cmd_found, cmd_members, cmd_sign, cmd_submit;
-extern const struct command cmd_expire, cmd_init, cmd_invite, cmd_join;
+extern const struct command cmd_begin, cmd_init, cmd_invite, cmd_join;
 extern const struct command cmd_compact, cmd_snapshot, cmd_step_down;
 
 /* Flush the output, and return the exit status: @rc, or EXIT_FAILED if output was lost. */

@@ -17,8 +17,6 @@
 #define FIRST_LINE	MARK "1. It has a private key: see pbftctl join."
 /* The bundles of an earlier release have this comment, outside the checksum. */
 #define RETAIN_LINE	"# Replicas join with --retain " DEFAULT_RETAIN "."
-/* This is a comment too, so that earlier releases accept the bundle. */
-#define MADE_LINE	"# Made at "
 #define WHAT_IS_IT	"a bundle is a file such as cluster/m1.bundle, which pbftctl init or invite writes on the workstation"
 #define BUNDLE_MAX	(4u << 20)
 
@@ -62,11 +60,9 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 {
 	char key[PBFT_KEY_TEXT_LEN + 1], sum[17], start[200] = "", err[512], *text;
 	struct pbft_cluster c;
-	int len, rc = 0;
+	int len, rc;
 
-	if (!path && !protect_output(OUTPUT_KEY))
-		return EXIT_FAILED;
-	if (pbft_cluster_parse(&c, path ?: "-", b->cluster_text, err, sizeof(err)))
+	if (pbft_cluster_parse(&c, path, b->cluster_text, err, sizeof(err)))
 		return failed(cmd, "%s", err);
 	checksum(sum, b, &c);
 	pbft_cluster_free(&c);
@@ -75,8 +71,6 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 		sprintf(start, "Time = %" PRIu64 "\n", b->time);
 	if (b->revision)
 		sprintf(start + strlen(start), "AfterRevision = %" PRIu64 "\n", b->revision);
-	if (b->made)
-		sprintf(start + strlen(start), MADE_LINE "%" PRIu64 "\n", b->made);
 	if (b->retain)
 		strcat(start, RETAIN_LINE "\n");
 	len = asprintf(&text, FIRST_LINE "\nRole = %s\nKey = %s\nService = %s\nSnapshot = %s\n"
@@ -85,10 +79,7 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 	explicit_bzero(key, sizeof(key));
 	if (len < 0)
 		return failed(cmd, "out of memory");
-	if (path)
-		rc = pbft_file_replace(path, text, len);
-	else
-		fputs(text, stdout);
+	rc = pbft_file_replace(path, text, len);
 	explicit_bzero(text, len);
 	free(text);
 	return rc ? failed(cmd, "%s cannot be written: %s", path, strerror(-rc)) : 0;
@@ -141,6 +132,9 @@ static bool parse_head(struct bundle *b, char sum[17])
 		end += len;
 	if (sscanf(b->text + end, "AfterRevision = %19" SCNu64 " %n", &b->revision, &len) == 1)
 		end += len;
+	/* Earlier releases have written a date here. */
+	if (sscanf(b->text + end, "# Made at %19" SCNu64 " %n", &(u64){ 0 }, &len) == 1)
+		end += len;
 	b->retain = !strncmp(b->text + end, RETAIN_LINE, strlen(RETAIN_LINE));
 	if (b->retain)
 		end += strlen(RETAIN_LINE);
@@ -151,50 +145,6 @@ static bool parse_head(struct bundle *b, char sum[17])
 		if (!strcmp(role, roles[b->role]))
 			return true;
 	return false;
-}
-
-/* If @line gives the bundle's date, in any spelling, return what follows the words "Made at". */
-static const char *after_made_at(const char *line)
-{
-	line += strspn(line, " \t>#;");
-	if (strncasecmp(line, "made", strlen("made")))
-		return NULL;
-	line += strlen("made");
-	line += strspn(line, " \t-_");
-	if (strncasecmp(line, "at", strlen("at")))
-		return NULL;
-	line += strlen("at");
-	return line + strspn(line, " \t:=");
-}
-
-/*
- * The checksum does not cover the date, and people edit it. So take each line with a date out of
- * b->text, wherever it stands, and obey the earliest.
- */
-static int take_dates(const struct command *cmd, struct bundle *b, const char *path)
-{
-	const size_t size = strlen(b->text);
-	char *to = b->text;
-
-	for (const char *line = b->text, *end; *line; line = end) {
-		const char *date = after_made_at(line);
-		const size_t digits = date ? strspn(date, "0123456789") : 0;
-		u64 made;
-
-		end = line + strcspn(line, "\n");
-		if (date && (!digits || digits > 18 || date + digits + strspn(date + digits, " \t") != end))
-			return failed(cmd, "%s: its line \"Made at\" has no date in seconds since 1970: delete that line, and run \"pbftctl expire\" on the bundle if it is only to rejoin its cluster",
-				      path);
-		end += !!*end;
-		if (!date) {
-			to = (char *)memmove(to, line, end - line) + (end - line);
-			continue;
-		}
-		made = strtoull(date, NULL, 10) ?: BUNDLE_EXPIRED;
-		b->made = min(made, b->made ?: made);
-	}
-	explicit_bzero(to, b->text + size - to);
-	return 0;
 }
 
 static int find_bundle(const struct command *cmd, char *text, const char *path)
@@ -237,8 +187,7 @@ int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
 	memset(b, 0, sizeof(*b));
 	if (pbft_file_text(path, BUNDLE_MAX, &b->text, err, sizeof(err)))
 		return failed(cmd, "%s; " WHAT_IS_IT, err);
-	if (check_spaces(cmd, b->text, path) || take_dates(cmd, b, path) ||
-	    find_bundle(cmd, b->text, path))
+	if (check_spaces(cmd, b->text, path) || find_bundle(cmd, b->text, path))
 		return EXIT_FAILED;
 	if (!parse_head(b, sum))
 		return failed(cmd, "%s: the bundle is damaged: its lines Role, Key, Service, Snapshot and Checksum are malformed or incomplete",

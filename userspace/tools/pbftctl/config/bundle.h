@@ -13,7 +13,6 @@
 #define DEFAULT_RETAIN	"1h"
 #define SERVICE_MAX	256
 #define ENDPOINT_MAX	160
-#define BUNDLE_EXPIRED	1	/* the date of a bundle that may never begin its cluster */
 
 enum bundle_role {
 	BUNDLE_VOTER,		/* a voter of a new cluster */
@@ -27,7 +26,6 @@ struct bundle {
 	char service[SERVICE_MAX];		/* the argument of pbftd --service */
 	char snapshot[2 * PBFT_DIGEST_LEN + 1];	/* id of the snapshot to restore, or empty */
 	u64 time, revision;			/* see struct pbft_restore_opts; 0: none */
-	u64 made;				/* by init, in seconds since 1970; 0: unknown */
 	const char *cluster_text;
 	/* The remaining fields are set only by bundle_read(). */
 	bool retain;				/* the replica runs with --retain DEFAULT_RETAIN */
@@ -35,7 +33,7 @@ struct bundle {
 	char *text;
 };
 
-/* Write @b to @path, which is replaced if it exists, or to the standard output if @path is NULL. */
+/* Write @b to @path, which is replaced if it exists. */
 int bundle_write(const struct command *cmd, const struct bundle *b, const char *path);
 int bundle_read(const struct command *cmd, struct bundle *b, const char *path);
 void bundle_free(struct bundle *b);

@@ -191,7 +191,6 @@ static int write_bundles(const struct init *in)
 	int rc = 0;
 
 	strcpy(b.service, in->service);
-	b.made = clock_ns(CLOCK_REALTIME) / NSEC_PER_SEC;
 	if (in->from) {
 		pbft_to_hex(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
 		b.time = clock_ns(CLOCK_REALTIME);
@@ -203,7 +202,6 @@ static int write_bundles(const struct init *in)
 	}
 	b.role = BUNDLE_CLIENT;
 	b.snapshot[0] = 0;
-	b.made = 0;
 	b.time = 0;
 	b.revision = 0;
 	memcpy(b.key, in->client.key, sizeof(b.key));

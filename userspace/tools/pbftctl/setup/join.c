@@ -32,7 +32,6 @@
 #define NAME_CHARS	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 #define DIR_MAX		1024
 #define SERVICE_FILE	"service"	/* the bundle's options for the service, for a start without it */
-#define BEGIN_SECONDS	(3 * 86400)	/* for how long after init --run may begin the cluster */
 
 struct join {
 	const struct command *cmd;
@@ -387,40 +386,23 @@ static int restore(const struct join *j, const char *db)
 	return rc;
 }
 
-/* Nobody watches a container that restarts, and all machines may have lost their volumes. */
-static bool may_begin(const struct join *j)
-{
-	const u64 now = clock_ns(CLOCK_REALTIME) / NSEC_PER_SEC, made = j->b.made;
-	const char *why = NULL;
-
-	if (made == BUNDLE_EXPIRED)
-		why = "has expired";
-	else if (j->run && !made)
-		print_warning("the bundle has no date, so it can begin its cluster again at any time: once the cluster works, use pbftctl expire");
-	else if (j->run && now > made + BEGIN_SECONDS)
-		why = "is more than three days old";
-	else if (j->run && made > now + BEGIN_SECONDS)
-		why = "has a date far ahead of this machine's clock";
-	if (why)
-		report_error("warning: the bundle %s, so it can rejoin a running cluster, but not begin one: if no replica has its state, run pbftctl init again, with --from if there is a backup",
-			     why);
-	return !why;
-}
-
 /*
  * Write a random nonce, with which the other voters can confirm that this voter has never run
  * before. Do nothing if the directory "members" is not empty, because then a daemon has already run
  * here or an earlier join has written the nonce.
+ *
+ * Nobody watches a container that restarts, and all machines may have lost their volumes. So with
+ * --run the nonce is held back, until the operator says by pbftctl begin that the cluster is new.
  */
 static int mark_first_start(const struct join *j)
 {
 	const struct path dir = in_state(j, "db/" PBFT_MEMBERS_DIR);
-	const struct path marker = in_state(j, "db/" PBFT_MEMBERS_DIR "/" PBFT_JOIN_FILE);
+	const struct path marker = in_state(j, j->run ? "db/" PBFT_MEMBERS_DIR "/" PBFT_HELD_JOIN_FILE :
+							"db/" PBFT_MEMBERS_DIR "/" PBFT_JOIN_FILE);
 	char text[PBFT_JOIN_NONCE_LEN + 1];
 	u8 nonce[PBFT_JOIN_NONCE_LEN / 2];
 
-	if (j->b.role != BUNDLE_VOTER || j->later_key || (rmdir(dir.s) && errno != ENOENT) ||
-	    !may_begin(j))
+	if (j->b.role != BUNDLE_VOTER || j->later_key || (rmdir(dir.s) && errno != ENOENT))
 		return 0;
 	if (getentropy(nonce, sizeof(nonce)))
 		return failed(j->cmd, "cannot get random numbers: %s", strerror(errno));
@@ -672,7 +654,8 @@ const struct command cmd_join = {
 	"                      example behind NAT\n"
 	"  --dir DIR           put all files in DIR, and print the command that runs the\n"
 	"                      replica instead of using systemd\n"
-	"  --run               with --dir, become the userspace replica, which gets each OPTION\n"
+	"  --run               with --dir, become the userspace replica, which gets each OPTION;\n"
+	"                      a new cluster then also needs pbftctl begin\n"
 	"  --client NAME       install a client's bundle in " PBFT_CONF_DIR "/" CLIENTS_DIR "/NAME, as a\n"
 	"                      further key of this machine, such as that of pbft-etcd@NAME\n",
 	.run = run,
