@@ -174,7 +174,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The store behind {{ $labels.job }} is full.
-          reason: Writes fail until keys are deleted and the history is compacted.
+          reason: Writes fail until --map-size is raised, or a lower Retain has freed space.
       - alert: PbftEtcdCertificateExpires
         expr: pbft_etcd_tls_certificate_expiry_seconds - time() < 7 * 86400
         labels: {severity: warning}

@@ -250,8 +250,7 @@ static int put_large(u32 size)
 	return CALL(PBFT_MVCC_PUT, .key = TEXT("large"), .value = { zeros, size });
 }
 
-/* If @refusal_seen, the daemons know that a write was refused, as they do until they restart. */
-static void frees_itself(u64 limit, u32 size, bool refusal_seen)
+static void keeps_history_when_full(u64 limit, u32 size)
 {
 	int err;
 
@@ -259,15 +258,15 @@ static void frees_itself(u64 limit, u32 size, bool refusal_seen)
 	while (direct.st->used + size < limit && !put_large(20000))
 		;
 	err = put_large(size);
-	idle(30);
-	restart(HOUR);
 	for (u32 id = 0; id < VOTERS; id++)
-		voters[id].backend.store_full = refusal_seen;
-	idle(28);
-	ok(err == PBFT_MVCC_NO_SPACE && !votes, "a full store of %llu MiB keeps a minute",
+		voters[id].backend.store_full = true;
+	idle(HOUR / 2);
+	ok(err == PBFT_MVCC_NO_SPACE && put_large(size) == err && history().oldest == 1,
+	   "a full store of %llu MiB refuses writes, and keeps its history",
 	   (unsigned long long)limit >> 20);
-	idle(30);
-	ok(!put_large(size), "then it has space for %u bytes again", size);
+	restart(60);
+	idle(90);
+	ok(!put_large(size), "a shorter retention makes space for %u bytes again", size);
 	end();
 }
 
@@ -308,6 +307,7 @@ static void emptied_at_once(u64 limit, u32 size)
 	u64 seq;
 
 	begin(limit, VOTERS);
+	restart(60);
 	keys = 1 + fill_with_keys(size);	/* begin() has put one */
 	idle(100);
 	seq = direct.st->head.seq - heartbeats;
@@ -332,6 +332,7 @@ static void emptied_after_a_put(void)
 	};
 
 	begin(1 << 20, VOTERS);
+	restart(60);
 	fill_with_keys(20000);
 	CALL(PBFT_MVCC_TXN, .success = both, .n_success = 2);
 	idle(100);
@@ -345,6 +346,7 @@ static void emptied_by_two_leases(void)
 	char key[16];
 
 	begin(20 << 20, VOTERS);
+	restart(60);
 	for (s64 lease = 1; lease <= 2; lease++)
 		CALL(PBFT_MVCC_GRANT, .lease = lease, .ttl = HOUR);
 	do
@@ -369,9 +371,8 @@ int main(void)
 	too_few();
 	wrong_votes();
 	restarts();
-	frees_itself(32 << 20, 50000, false);
-	frees_itself(1 << 20, 200000, false);
-	frees_itself(1 << 20, 400000, true);
+	keeps_history_when_full(32 << 20, 50000);
+	keeps_history_when_full(1 << 20, 400000);
 	emptied_at_once(1 << 20, 20000);
 	emptied_at_once(4 << 20, 1);
 	emptied_after_a_put();

@@ -49,7 +49,6 @@ struct pbft_tick {
 struct pbft_history {
 	u64 oldest, newest;	/* the revisions that can be read */
 	u64 voted;		/* the voter's last vote for compaction in this epoch, or 0 */
-	bool nearly_full;
 };
 
 struct pbft_service_ops {

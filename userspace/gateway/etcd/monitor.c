@@ -24,7 +24,7 @@ static void log_space(const struct gateway *g, bool was_full)
 {
 	if (store_is_full(g) != was_full)
 		report_error(was_full ? "the store has space again" :
-			     "the store is full, so writes fail: delete keys and compact the history");
+			     "the store is full, so writes fail: raise --map-size of pbftd, or keep less history by \"pbftctl apply set Retain=TIME\", after deleting any keys that you do not need");
 }
 
 static void fail_streams(struct gateway *g, int err)

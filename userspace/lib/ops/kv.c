@@ -284,7 +284,7 @@ const char *pbft_kv_refusal(const void *result, u32 len)
 	if (b && pbft_is_denied_text(b, len))
 		return pbft_escape(denied, sizeof(denied), b, len);
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_FULL)
-		return "the key-value store is full: there is no room for this value; delete keys, with the service mvcc also compact the history (pbft-kv compact), or raise --map-size of pbftd";
+		return "the key-value store is full: there is no room for this value; delete keys, with the service mvcc also keep less history (pbftctl apply set Retain=TIME, or pbft-kv compact), or raise --map-size of pbftd";
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_TYPE)
 		return "the key holds a hash or list, which only Redis clients can read";
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_LONG)

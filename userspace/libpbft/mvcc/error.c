@@ -18,7 +18,7 @@ static const char *const messages[] = {
 	[PBFT_MVCC_KEY_NOT_FOUND] = "the key does not exist",
 	[PBFT_MVCC_COMPACTED] = "the revision has been compacted",
 	[PBFT_MVCC_FUTURE_REVISION] = "the revision is in the future",
-	[PBFT_MVCC_NO_SPACE] = "the store is full: delete keys and compact the history, or raise --map-size of pbftd",
+	[PBFT_MVCC_NO_SPACE] = "the store is full: raise --map-size of pbftd, or keep less history by \"pbftctl apply set Retain=TIME\" or \"pbft-kv compact\", after deleting any keys that you do not need",
 	[PBFT_MVCC_LEASE_NOT_FOUND] = "the lease does not exist, or has expired",
 	[PBFT_MVCC_LEASE_EXISTS] = "a lease with this id exists already",
 	[PBFT_MVCC_LEASE_TTL] = "the TTL is too large: the limit is 9000000000 seconds",

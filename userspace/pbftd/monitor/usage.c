@@ -56,7 +56,7 @@ static void check_usage(struct pbft_usage_log *u, struct pbft_store *st,
 			 level == 100 ? "the store is full, and writes are refused" :
 					"the store is nearly full",
 			 strcmp(pbft_store_service_name(st), "mvcc") ? "delete records" :
-			 "discard the history with \"pbft-kv compact\"");
+			 "lower the setting Retain, discard the history with \"pbft-kv compact\"");
 		if (!st->apply->limit_replicated && !b->can_vote)
 			pbft_log(LOG_WARNING,
 				 "this daemon cannot vote on the store limit, because %s",

@@ -3,6 +3,8 @@
  * Implements Retain and --retain: samples the service's revision, and votes to compact the history
  * to the sample of that age. The service counts the votes.
  *
+ * A full store changes nothing here, or any writer could erase the history of all others.
+ *
  * A sample ages only while this daemon executes batches, so neither a wrong wall clock nor an outage
  * shortens the history. A file carries the samples across restarts and epochs. It is never flushed
  * and its errors are ignored, because without it the history is only kept for longer.
@@ -21,8 +23,6 @@
 #include "vote.h"
 
 #define PERIOD		(NSEC_PER_SEC / 2)	/* the least time between two samples or votes */
-#define RETAIN_IF_FULL	(60 * NSEC_PER_SEC)
-#define WARN_INTERVAL	(3600 * NSEC_PER_SEC)
 #define VOTE_TIMEOUTS	20	/* the timeout of a vote, in multiples of the setting Timeout */
 #define PAUSE_TIMEOUTS	5	/* a longer pause between batches counts as only so many Timeouts */
 #define STEPS		32	/* the most samples that are taken within the retention time */
@@ -33,10 +33,10 @@ struct sample {
 	u64 revision;		/* 0: unused */
 };
 
-/* The contents of the file. Both series begin with the newest sample. */
+/* The contents of the file. The series begins with the newest sample. */
 struct samples {
 	u64 cluster;
-	struct sample normal[SAMPLES], if_full[SAMPLES];
+	struct sample series[SAMPLES];
 	struct pbft_digest digest;
 };
 
@@ -44,7 +44,7 @@ struct retention {
 	u64 time;		/* how long the history is kept; 0: this daemon does not vote */
 	struct samples samples;
 	int fd;
-	u64 sampled_at, warn_at;
+	u64 sampled_at;
 	u64 aged_at, aged_seq;	/* when the samples were last aged, and after which batch */
 	bool due;
 };
@@ -158,17 +158,11 @@ static void choose(struct pbft_proposal *p, const struct pbft_history *h, u64 no
 {
 	struct retention *r = p->state;
 	const u64 elapsed = time_served(p, now), settled = max(h->oldest, h->voted);
-	const u64 normal = advance(r->samples.normal, elapsed, h->newest, r->time);
-	const u64 if_full = advance(r->samples.if_full, elapsed, h->newest, RETAIN_IF_FULL);
 
+	p->value = advance(r->samples.series, elapsed, h->newest, r->time);
+	r->due = p->value > settled;
 	if (h->newest > settled)
 		save(&r->samples, r->fd);
-	p->value = h->nearly_full || p->backend->store_full ? max(normal, if_full) : normal;
-	r->due = p->value > settled;
-	if (r->due && p->value > normal && now >= r->warn_at) {
-		pbft_log(LOG_WARNING, "the store is nearly full, so this daemon votes to keep only a minute of history; to keep as much as Retain or --retain says, delete keys or raise --map-size");
-		r->warn_at = now + WARN_INTERVAL;
-	}
 }
 
 static int propose(struct pbft_proposal *p, u64 now)

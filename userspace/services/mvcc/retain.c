@@ -25,12 +25,6 @@ static int load_votes(struct mvcc *m, union votes *v)
 	return err == -ENOENT ? 0 : err;
 }
 
-/* This includes each store that STATUS calls full, which a small one is before it is 7/8 full. */
-static bool is_nearly_full(const struct pbft_store *st)
-{
-	return mvcc_lacks_room(st, max_t(u64, PBFT_MVCC_REQUEST_MAX, st->limit / 8));
-}
-
 int mvcc_history(struct pbft_store *st, u32 epoch, u32 voter, struct pbft_history *h)
 {
 	struct pbft_op op = { .st = st };
@@ -43,7 +37,6 @@ int mvcc_history(struct pbft_store *st, u32 epoch, u32 voter, struct pbft_histor
 	h->oldest = m.meta.compacted ?: 1;
 	h->newest = m.revision;
 	h->voted = v.epoch == epoch ? v.revision[voter] : 0;
-	h->nearly_full = is_nearly_full(st);
 	return 0;
 }
 

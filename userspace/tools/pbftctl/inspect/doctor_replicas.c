@@ -48,7 +48,7 @@ static void database(struct doctor *d)
 		return;
 	if (d->daemons)
 		remedy = is_service(d, "mvcc") ?
-			 "Deleted and overwritten values stay in the history. Discard it with \"pbft-kv compact $(pbft-kv revision)\", after deleting the keys that you do not need" :
+			 "Deleted and overwritten values stay in the history for as long as the setting Retain says. Lower that, or discard it with \"pbft-kv compact $(pbft-kv revision)\", after deleting the keys that you do not need" :
 			 "Delete records";
 	finding(d, full ? PROBLEM : WARNING, "database-full", WHOLE_CLUSTER,
 		"The database is %s: %s of %s are used.\n%s. Or restart one replica after the other with a larger pbftd --map-size.",
