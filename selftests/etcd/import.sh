@@ -12,6 +12,7 @@
 at() { etcdctl --dial-timeout 120s --command-timeout 120s --endpoints "$@"; }
 old() { at "$etcd" "$@" >out 2>&1 || bail "etcd refuses $1: $(tail -n 1 out)"; }
 new() { at "$endpoint" "$@"; }
+quiet() { "$@" >out; }
 keys() { at "$1" get --prefix '' -w fields | sed 1,4d; }
 same() { keys "$etcd" >old && keys "$endpoint" | cmp - old; }
 # Revisions differ from the first write on.
@@ -38,7 +39,7 @@ shorten()
 	done
 }
 
-skip_without "${ETCD:-etcd}" etcdctl
+skip_without "${ETCD:-etcd}" etcdctl curl
 start_etcd --max-request-bytes 3000000 --max-txn-ops 1024
 old snapshot save empty.db
 ctl snapshot verify --json empty.db
@@ -123,4 +124,39 @@ logs second listening || bail "the gateway does not start"
 check "an imported lease expires" within 120 is_gone brief
 keys "$endpoint" >imported
 check "the other keys of the stopped member remain" cmp lasting imported
+
+# ---- an etcd with authentication, an alarm, and the leases of two applications
+
+rm -r etcd.data
+start_etcd
+shop=$(grant 3000) bank=$(grant 3000) unused=$(grant 3000)
+old put /shop/session open --lease "$shop" && old put /bank/lock held --lease "$bank"
+old user add root:secret && old user grant-role root root && old auth enable
+old --user root:secret snapshot save auth.db
+old --user root:secret auth disable
+curl -sf --noproxy '*' "http://$etcd/v3/maintenance/alarm" -d '{"action":"ACTIVATE","memberID":1,"alarm":"CORRUPT"}' >out ||
+	bail "etcd raises no alarm"
+kill "$etcd_pid" && within 120 gone "$etcd_pid"
+cp etcd.data/member/snap/db corrupt.db
+
+restores() { pbftctl snapshot restore -c cluster/cluster.conf --db "by-hand.$1" "$@" >out; }
+check "init stops at authentication" refused auth.db 'authentication.*--without-auth'
+check "and at an alarm of corruption" refused corrupt.db 'CORRUPT.*--ignore-alarm'
+check "restore stops at both" exits 1 without-auth restores auth.db --ignore-alarm
+check "each needs its own option" exits 1 ignore-alarm restores corrupt.db --without-auth
+check "with which it goes on" exits 0 CORRUPT restores corrupt.db --ignore-alarm
+check "verify tells of the decision in advance" quiet exits 0 without-auth pbftctl snapshot verify auth.db
+
+restore auth.db --without-auth
+{ ctl apply allow shop write /shop/ allow shop read /bank/ && ctl invite shop --client --role shop &&
+	ctl join cluster/shop.bundle --dir shop; } || bail "no role: $(cat err)"
+pbft-etcd -c shop/cluster.conf -k shop/client.key -l "127.0.1.3:$port" --timeout 120 2>log.third &
+pids="$pids $!" endpoint=127.0.1.3:$port
+logs third listening || bail "the gateway does not start"
+check "a role renews the imported lease of its keys" quiet new lease keep-alive --once "$shop"
+check "and uses one without keys" quiet new put /shop/lock held --lease "$unused"
+check_is "it lists only these" "$(new lease list | sed 1d | sort)" "$(printf '%s\n' "$shop" "$unused" | sort)"
+check "another application's lease is not renewed" fails_with 'not found' new lease keep-alive --once "$bank"
+check "nor revoked" fails_with 'not found' new lease revoke "$bank"
+check "its own is" quiet new lease revoke "$shop"
 done_testing

@@ -156,12 +156,37 @@ static void test_clients(void)
 	ok(m.next && restores_role(101, 101) && !warnings, "a restore keeps a role, also amid a change");
 	ok(restores_role(100, 101) && !restores_role(101, 100), "the role follows the key to another id");
 	ok(restores_role(101, 500) && warnings, "a new key gets the role of its id, with a warning");
-	ok(!restores_role(500, 500) && warnings, "there is a warning about a new unrestricted client");
+	ok(restores_role(500, 500) && warnings, "a new client is restricted, with a warning");
+	ok(restores_role(100, 500), "so is a new key for an unrestricted id");
 	ok(!restores_without_admins(), "a cluster that cannot keep the roles is refused");
 	sprintf(step, "drop rotate 101 %s", public_text(501));
 	ok(change(step) && pbft_members_role(&m, 101), "a role outlasts the steps drop and rotate");
 	ok(change("revoke 101") && rules_are("allow r write a\n"), "a revocation ends the assignment");
-	ok(!restores_role(101, 501) && warnings, "a restore warns if it admits that key again");
+	ok(restores_role(101, 501) && warnings, "a restore that admits that key again restricts it");
+}
+
+static bool registers(u32 id, const char *more)
+{
+	char steps[256];
+
+	sprintf(steps, "client %u %s %s", id, public_text(id), more);
+	return change(steps);
+}
+
+static void test_new_clients(void)
+{
+	const u32 version = m.version;
+
+	m.version = PBFT_SINCE_GRANTED_RIGHTS;
+	ok(!registers(600, ""), "where roles are in use, a new client needs an assignment");
+	ok(!registers(600, "assign 100 all"), "that of another client does not count");
+	ok(registers(600, "assign 600 r") && pbft_members_role(&m, 600), "it may get a role");
+	ok(registers(601, "assign 601 all") && !pbft_members_role(&m, 601), "or all rights");
+	ok(change("revoke 600 disallow r a") && registers(602, ""), "without roles it needs none");
+	ok(!registers(603, "allow r write a"), "unless its change defines the first role");
+	m.version = PBFT_SINCE_GRANTED_RIGHTS - 1;
+	ok(registers(603, "allow r write a"), "the previous cluster version accepts that");
+	m.version = version;
 }
 
 int main(void)
@@ -171,6 +196,7 @@ int main(void)
 	test_steps();
 	test_ranges();
 	test_clients();
+	test_new_clients();
 	test_limits();
 	pbft_members_free(&m);
 	return done_testing();

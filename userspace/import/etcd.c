@@ -11,9 +11,12 @@
 
 #define REVISION_BYTES	17		/* revision(8), '_', index(8); a deletion adds 't' */
 
-/* The fields of the two protocol buffers, by their numbers. */
+/* The fields of the three protocol buffers, by their numbers. */
 enum { KEY = 1, CREATE_REVISION, MOD_REVISION, VERSION, VALUE, LEASE, FIELDS };
 enum { ID = 1, TTL, REMAINING_TTL };
+enum { MEMBER = 1, ALARM };
+
+#define ALARM_CORRUPT	2
 
 struct message {
 	u64 number[FIELDS];
@@ -148,9 +151,21 @@ static int visit_lease(struct etcd *e, const struct bolt_pair *p)
 	if (p->key.len != 8 || lease.id <= last->id || !decode(&m, p->value) ||
 	    m.number[ID] != lease.id || m.number[TTL] > PBFT_MVCC_TTL_MAX)
 		return malformed(e, p);
+	lease.l.role = MVCC_LEASE_IMPORTED;
 	lease.l.ttl = max_t(u64, m.number[TTL], PBFT_MVCC_TTL_MIN);
 	lease.l.deadline = 1000 * min(lease.l.ttl, m.number[REMAINING_TTL] ?: U64_MAX) + PBFT_TICK_LEAD;
 	return buf_add(&e->leases, &lease, sizeof(lease)) ? bolt_no_memory(&e->bolt) : 0;
+}
+
+/* An alarm is the key of its record. */
+static int visit_alarm(struct etcd *e, const struct bolt_pair *p)
+{
+	struct message m;
+
+	if (!decode(&m, p->key))
+		return malformed(e, p);
+	e->is_corrupt |= m.number[ALARM] == ALARM_CORRUPT;
+	return 0;
 }
 
 static int visit(struct bolt *b, const struct bolt_pair *p)
@@ -161,6 +176,10 @@ static int visit(struct bolt *b, const struct bolt_pair *p)
 		return visit_version(e, p);
 	if (is(p->bucket, "lease"))
 		return visit_lease(e, p);
+	if (is(p->bucket, "alarm"))
+		return visit_alarm(e, p);
+	if (is(p->bucket, "auth") && is(p->key, "authEnabled"))
+		e->has_auth = is(p->value, "\1");
 	/* A compaction may have removed the last revision from the keys. */
 	if (is(p->bucket, "meta") && (is(p->key, "scheduledCompactRev") || is(p->key, "finishedCompactRev")))
 		e->compacted = max(e->compacted, big_endian(p->value, 0));
@@ -197,6 +216,15 @@ static int check_limits(struct etcd *e)
 	return 0;
 }
 
+static int check_decisions(struct etcd *e)
+{
+	if (e->is_corrupt && e->bolt.f->refuses_alarm)
+		return bolt_refuse(&e->bolt, "has etcd's alarm CORRUPT, so its data may be wrong: take an earlier snapshot, or give --ignore-alarm if you know that this member's data is right");
+	if (e->has_auth && e->bolt.f->refuses_auth)
+		return bolt_refuse(&e->bolt, "is of an etcd with authentication, and a gateway checks no passwords: plan a role and a gateway for each application, with --allow-user or TLS, and then give --without-auth");
+	return 0;
+}
+
 int pbft_etcd_import(const struct pbft_snap_file *f, struct pbft_snap_consumer *c,
 		     struct pbft_snap_info *info, char *err)
 {
@@ -205,13 +233,14 @@ int pbft_etcd_import(const struct pbft_snap_file *f, struct pbft_snap_consumer *
 	int rc;
 
 	INIT_LIST_HEAD(&e.keys);
-	rc = bolt_walk(&e.bolt) ?: check_complete(&e) ?: check_limits(&e);
+	rc = bolt_walk(&e.bolt) ?: check_complete(&e) ?: check_limits(&e) ?: check_decisions(&e);
 	fstat(f->fd, &sb);
 	*info = (struct pbft_snap_info){
 		.service = "mvcc", .summed = true, .enabled = PBFT_CLUSTER_VERSION_MAX,
 		.saved = sb.st_mtime * NSEC_PER_SEC,
 		.etcd = { max(e.last.rev, e.compacted) ?: 1, e.n_keys,
-			  e.leases.len / sizeof(struct etcd_lease), e.users_and_roles, e.bolt.has_checksum },
+			  e.leases.len / sizeof(struct etcd_lease), e.users_and_roles, e.bolt.has_checksum,
+			  e.has_auth, e.is_corrupt },
 	};
 	rc = rc ?: etcd_emit(&e, c, info);
 	tdestroy(e.tree, free);

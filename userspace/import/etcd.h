@@ -36,6 +36,7 @@ struct etcd {
 	struct mvcc_pos last;	/* of the last version that has been read */
 	u64 compacted, n_keys, buckets_of_keys, buckets_of_leases, users_and_roles;
 	u64 incomplete;		/* the last revision of which a record is missing */
+	bool has_auth, is_corrupt;
 };
 
 /* Pass the records of @e to @c, and complete @info (records.c). */

@@ -97,10 +97,12 @@ static const struct pbft_node *client_with_key(const struct pbft_cluster *c, con
 	return NULL;
 }
 
-/* A role follows its key. An unknown key may be a rotated one, so it gets the role of its id. */
-static const struct pbft_role *role_of(const struct pbft_node *client,
-				       const struct pbft_members *old,
-				       const struct pbft_restore_opts *o)
+/*
+ * Return the name of the client's role. A role follows its key. An unknown key may be a rotated one,
+ * so it gets the role of its id, but never inherits all rights.
+ */
+static const char *role_of(const struct pbft_node *client, const struct pbft_members *old,
+			   const struct pbft_restore_opts *o)
 {
 	const struct pbft_node *was = client_with_key(old->now, client->public_key);
 	const struct pbft_role *role = pbft_rules_role(old->rules, (was ?: client)->id);
@@ -108,8 +110,10 @@ static const struct pbft_role *role_of(const struct pbft_node *client,
 	if (!was)
 		warn(o, label(client), role ?
 		     "has another key than in the snapshot, and keeps the role of its id" :
-		     "has a key that the snapshot's cluster did not serve, and is unrestricted until \"pbftctl apply assign\" gives it a role");
-	return role;
+		     "has a key that the snapshot's cluster did not serve, and no rights until \"pbftctl apply assign\" gives it a role, or all");
+	if (role)
+		return role->name;
+	return was || o->new_are_unrestricted ? PBFT_NO_ROLE : PBFT_UNDECIDED_ROLE;
 }
 
 static int keep_rules(struct pbft_members *m, const struct pbft_members *old,
@@ -127,10 +131,9 @@ static int keep_rules(struct pbft_members *m, const struct pbft_members *old,
 		pbft_rules_assign(&draft, old->rules->assigned[i].client, PBFT_NO_ROLE);
 	for (u32 i = 0; i < m->now->n_clients; i++) {
 		const struct pbft_node *c = &m->now->clients[i];
-		const struct pbft_role *role = is_registered(m->now, c) ? role_of(c, old, o) : NULL;
 
-		if (role)
-			pbft_rules_assign(&draft, c->id, role->name);
+		if (is_registered(m->now, c))
+			pbft_rules_assign(&draft, c->id, role_of(c, old, o));
 	}
 	rc = pbft_rules_finish(&m->rules, &draft, why);
 	return rc ? pbft_snap_fail(err, rc, "%s", why) : 0;

@@ -20,6 +20,8 @@ struct pbft_snap_file {
 	/* For a file in another program's format, this takes the place of pbft_snap_read(). */
 	int (*import)(const struct pbft_snap_file *f, struct pbft_snap_consumer *c,
 		      struct pbft_snap_info *info, char *err);
+	/* Refuse a database of etcd that has authentication, or an alarm of corruption. */
+	bool refuses_auth, refuses_alarm;
 };
 
 struct pbft_snap_info {
@@ -42,7 +44,7 @@ struct pbft_snap_info {
 	/* This is all zero unless the file is a database of etcd. */
 	struct {
 		u64 revision, keys, leases, users_and_roles;
-		bool has_checksum;
+		bool has_checksum, has_auth, is_corrupt;
 	} etcd;
 };
 
@@ -80,6 +82,8 @@ struct pbft_restore_opts {
 	/* Ids of clients to admit although they were revoked or unknown in the snapshot. */
 	const u32 *new_clients;
 	u32 n_new_clients;
+	/* Where the snapshot has roles, a new client gets no rights unless this is set. */
+	bool new_are_unrestricted;
 	/* Optional: called with a warning about a client or administrator whose rights change. */
 	void (*warn)(const char *text);
 };

@@ -52,7 +52,7 @@ def change(monitor: Monitor, steps_for: Steps) -> None:
 def add_client(monitor: Monitor, number: int, key: str) -> None:
     output_of("genkey", key)
     public = output_of("pubkey", key).strip()
-    steps = ["client", str(number), public]
+    steps = ["client", str(number), public, "assign", str(number), "all"]
     change(monitor, lambda _: None if public in Path(CONF).read_text() else steps)
 
 

@@ -11,6 +11,7 @@ pg() { pbft-kv -c "${pg_conf:-pg/cluster.conf}" -k pg/client.key -t 120 "$@"; }
 denied() { exits 3 "the role pg has no $1 permission" pg "$2" "$3" ${4+"$4"}; }
 roles() { pbftctl members | sed -n '/^role/,$p' | tr -s ' \n' ' '; }
 bad_step() { pattern=$1 && shift && exits 1 "$pattern" pbftctl change "$@"; }
+quiet() { "$@" >out; }
 
 join_all --service mvcc
 check "a new cluster's voters keep an hour of history" grep -qx 'Retain = 1h' m0/r.conf
@@ -61,6 +62,14 @@ check_is "a revoked client loses its role" "$(roles)" "$shown client 100 "
 
 ctl invite "$(machine 4)" && ctl join "$(bundle 4)" --userspace --dir m4
 check "a standby keeps an hour of history too" grep -qx 'Retain = 1h' m4/r.conf
+
+# ---- a new client needs a decision
+check "invite asks for a role" exits 2 'ROLE, or --role all' pbftctl invite wiki --client
+check "and has written no bundle" [ ! -e cluster/wiki.bundle ]
+pbftctl genkey new.key
+check "so does the step client" quiet exits 1 'assign 200 ROLE' pbftctl apply client 200 "$(pbftctl pubkey new.key)"
+ctl invite wiki --client --role all && ctl invite wiki --client --role all && ctl join cluster/wiki.bundle --dir wiki
+check_is "--role all grants everything" "$(pbft-kv -c wiki/cluster.conf -k wiki/client.key -t 120 get /a)" secret
 
 # ---- mistakes in steps
 check "a wildcard is refused" bad_step 'no wildcard' allow pg read '/x/*'

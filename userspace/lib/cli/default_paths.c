@@ -91,7 +91,7 @@ const char *pbft_find_client_key(const char *given, const char *cluster_file, co
 	path = pbft_find_beside(neighbour, cluster_file, "client.key") ?:
 	       existing(PBFT_CONF_DIR "/client.key");
 	if (!path)
-		snprintf(err, errlen, "no private key: %s was not given, PBFT_KEY is not set, and " PBFT_CONF_DIR "/client.key does not exist; \"pbftctl invite NAME --client\" makes a client's key",
+		snprintf(err, errlen, "no private key: %s was not given, PBFT_KEY is not set, and " PBFT_CONF_DIR "/client.key does not exist; \"pbftctl invite NAME --client\" makes a client's key; any client's key, such as an application's, can submit that or another signed change by -k",
 			 option);
 	return path;
 }

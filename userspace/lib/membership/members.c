@@ -295,7 +295,7 @@ int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,
 			const struct pbft_log_head *head, char *why)
 {
 	struct pbft_cluster *now, *next;
-	struct pbft_rules *rules;
+	struct pbft_rules *rules = NULL;
 	int rc = pbft_change_verify(ch, m->now, why) ?: may_begin(m, ch, why);
 
 	if (rc)
@@ -304,7 +304,10 @@ int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,
 	if (rc)
 		return rc;
 	rc = pbft_rules_change(&rules, m->rules, ch, why);
+	if (!rc && pbft_has_rule(m->version, GRANTED_RIGHTS) && pbft_rules_in_use(rules))
+		rc = pbft_rules_check_assigned(ch, why);
 	if (rc) {
+		pbft_rules_put(rules);
 		pbft_cluster_close(now);
 		pbft_cluster_close(next);
 		return rc;

@@ -30,12 +30,35 @@ static int store(struct mvcc *m, u64 id, const struct mvcc_lease *l)
 				  MVCC_LEASE_NUMBERS - (l->role || l->key_work ? 0 : 2));
 }
 
+/*
+ * A client with a role sees only the leases of that role. An imported lease belongs to the roles
+ * that may write its first key, and while it has none, to each role that could attach one.
+ */
+int mvcc_lease_is_visible(struct mvcc *m, u64 id, const struct mvcc_lease *l)
+{
+	struct pbft_slice from = { "", 0 }, first;
+	u8 buf[MVCC_BOUND_MAX];
+
+	if (!m->op->role || m->op->role->id == l->role)
+		return 1;
+	if (l->role != MVCC_LEASE_IMPORTED)
+		return 0;
+	if (!l->keys)
+		return pbft_role_writes(m->op->role);
+	mvcc_count_work(m, MVCC_SEEK);
+	return mvcc_attached_take(m, id, &from, buf, &first) ?:
+	       mvcc_may_key(m, PBFT_ACCESS_WRITE, first);
+}
+
 int mvcc_lease_find(struct mvcc *m, u64 id, struct mvcc_lease *l)
 {
-	const int ret = load(m, id, l);
+	int ret = load(m, id, l);
 
-	if (ret || mvcc_lease_is_visible(m, l))
+	if (ret)
 		return ret;
+	ret = mvcc_lease_is_visible(m, id, l);
+	if (ret)
+		return min(ret, 0);
 	*l = (struct mvcc_lease){ 0 };
 	return PBFT_MVCC_LEASE_NOT_FOUND;
 }

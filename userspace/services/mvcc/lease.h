@@ -14,6 +14,8 @@ struct mvcc_lease {
 	u64 key_work;		/* the sum of mvcc_key_work() over its keys */
 };
 
+/* The @role of a lease from etcd, whose owner is unknown. */
+#define MVCC_LEASE_IMPORTED	U64_MAX
 #define MVCC_LEASE_NUMBERS	(sizeof(struct mvcc_lease) / sizeof(u64))
 
 static inline struct mvcc_key *mvcc_lease_key(struct mvcc_key *k, enum mvcc_record type, u64 id)
@@ -26,14 +28,10 @@ static inline struct mvcc_key *mvcc_deadline_key(struct mvcc_key *k, u64 id, con
 	return mvcc_key_number(mvcc_lease_key(k, MVCC_DEADLINE, l->deadline), id, 8);
 }
 
-/* A client with a role sees only the leases of that role. */
-static inline bool mvcc_lease_is_visible(const struct mvcc *m, const struct mvcc_lease *l)
-{
-	return !m->op->role || m->op->role->id == l->role;
-}
-
 /* ---- lease.c ------------------------------------------------------------------------- */
 
+/* Return 1 if the client sees the lease @id, which is @l, 0 if not, or -errno. */
+int mvcc_lease_is_visible(struct mvcc *m, u64 id, const struct mvcc_lease *l);
 /* Load the lease @id for the client. If it is not found, *@l is all zero. */
 int mvcc_lease_find(struct mvcc *m, u64 id, struct mvcc_lease *l);
 void mvcc_write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl);

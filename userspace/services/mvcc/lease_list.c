@@ -144,7 +144,10 @@ int mvcc_op_leases(struct mvcc *m, struct mvcc_reader *r)
 		struct mvcc_lease l;
 
 		mvcc_decode_numbers(&v, (u64 *)&l, MVCC_LEASE_NUMBERS);
-		if (mvcc_lease_is_visible(m, &l))
+		ret = mvcc_lease_is_visible(m, mvcc_number_at(&k, 1, 8), &l);
+		if (ret < 0)
+			break;
+		if (ret)
 			mvcc_put_string(m->out, id);
 	}
 	pbft_pairs_end(&pairs);

@@ -49,6 +49,19 @@ int rescue_replica(struct database *db, struct pbft_snap_output *out, struct pbf
 
 /* Open a snapshot file for reading; "-" is the standard input. */
 int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_file *f);
+
+/* What the operator accepts of a database of etcd. */
+struct import_options {
+	bool without_auth, ignore_alarm;
+};
+
+#define IMPORT_ARGS	"[--without-auth] [--ignore-alarm]"
+#define IMPORT_OPTIONS(o) \
+	{ .name = "without-auth", .flag = &(o)->without_auth }, \
+	{ .name = "ignore-alarm", .flag = &(o)->ignore_alarm }
+
+/* Let the reading of @f fail if it needs a decision that is not among the @accepted ones. */
+void demand_decisions(struct pbft_snap_file *f, const struct import_options *accepted);
 /* If the snapshot is one of etcd, say what is imported, and what is not. */
 void describe_import(FILE *f, const struct pbft_snap_info *info);
 void print_warning(const char *text);

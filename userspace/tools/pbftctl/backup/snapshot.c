@@ -43,10 +43,20 @@ int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_
 	return failed(cmd, "%s: %s", f->name, wrong);
 }
 
+void demand_decisions(struct pbft_snap_file *f, const struct import_options *accepted)
+{
+	f->refuses_auth = !accepted->without_auth;
+	f->refuses_alarm = !accepted->ignore_alarm;
+}
+
 void describe_import(FILE *f, const struct pbft_snap_info *info)
 {
 	if (info->etcd.revision && !info->etcd.has_checksum)
 		print_warning("the file lacks the checksum that etcdctl snapshot save appends, so damaged or lost keys may go unnoticed");
+	if (info->etcd.is_corrupt)
+		print_warning("etcd has the alarm CORRUPT, so the data may be wrong; an import needs --ignore-alarm");
+	if (info->etcd.has_auth)
+		print_warning("etcd's authentication ends with the move, because a gateway checks no passwords; an import needs --without-auth");
 	if (info->etcd.users_and_roles)
 		print_warning("etcd's users and roles are not imported: every client of a gateway has the role of that gateway's key");
 	if (info->etcd.revision && !wants_json)
@@ -383,6 +393,7 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 	struct pbft_cluster c = { 0 };
 	struct values clients = { 0 };
 	u32 ids[VALUES_MAX];
+	struct import_options accepted = { 0 };
 	struct pbft_restore_opts o = { .cluster = &c, .new_clients = ids, .warn = print_warning };
 	const struct opt opts[] = {
 		{ .name = "cluster", .letter = 'c', .value = &cluster },
@@ -390,6 +401,7 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 		{ .name = "new-client", .values = &clients },
 		{ .name = "after-revision", .number = &o.revision,
 		  .range = NUMBER(1, PBFT_ORIGIN_REVISION_MAX) },
+		IMPORT_OPTIONS(&accepted),
 	};
 	struct pbft_snap_info info = { 0 };
 	struct pbft_snap_file f;
@@ -405,6 +417,7 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 		rc = failed(cmd, "the cluster file " PBFT_LACKS_ENCRYPT);
 	rc = rc ?: parse_clients(cmd, &c, &clients, ids) ?: open_snapshot(cmd, path, &f);
 	if (!rc) {
+		demand_decisions(&f, &accepted);
 		progress_begin("restoring");
 		rc = pbft_snap_restore(&f, &o, &info, err) ? failed(cmd, "%s", err) : 0;
 		close(f.fd);
@@ -450,7 +463,7 @@ static const struct command actions[] = {
 		.run = run_verify,
 	}, {
 		.name = "snapshot restore",
-		.args = "FILE [-c CLUSTERFILE] --db DIR [--new-client CLIENT]... [--after-revision N]",
+		.args = "FILE [-c CLUSTERFILE] --db DIR [--new-client CLIENT]... [--after-revision N] " IMPORT_ARGS,
 		.summary = "Create the database of a replica of a new cluster.",
 		.help =
 		"Restore every replica from the same snapshot, with the same options.\n"
@@ -458,7 +471,9 @@ static const struct command actions[] = {
 		"                       later Epoch\n"
 		"  --db DIR             a new or empty directory\n"
 		"  --new-client CLIENT  serve this client although the saved cluster did not\n"
-		"  --after-revision N   begin above revision N, whatever the clocks say\n",
+		"  --after-revision N   begin above revision N, whatever the clocks say\n"
+		"  --without-auth       import an etcd although its authentication is lost\n"
+		"  --ignore-alarm       import an etcd although it has the alarm CORRUPT\n",
 		.run = run_restore,
 	},
 };

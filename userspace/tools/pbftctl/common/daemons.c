@@ -6,6 +6,7 @@
 #include "core/base/quorum.h"
 #include "daemons.h"
 #include "lib/certificate/fetch.h"
+#include "lib/certificate/requirements.h"
 #include "lib/config/resolve.h"
 #include "lib/util/clock.h"
 #include "lib/util/hex.h"
@@ -103,12 +104,14 @@ static struct pbft_cert *await_answer(struct pbft_cert_fetch *ask, u64 deadline)
 	return s;
 }
 
-bool ask_service(const struct pbft_cluster *c, char name[SERVICE_NAME_MAX])
+bool ask_service(const struct pbft_cluster *c, char name[SERVICE_NAME_MAX], u32 *version)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&c->cfg);
 	char names[PBFT_N_MAX][SERVICE_NAME_MAX];
 	const u64 deadline = now_ns() + WAIT_TIME;
 	struct pbft_cert_fetch ask = { 0 };
+	union pbft_requirements more;
+	u32 versions[PBFT_N_MAX];
 	u64 known = 0, same = 0;
 	struct pbft_cert *s;
 
@@ -117,13 +120,17 @@ bool ask_service(const struct pbft_cluster *c, char name[SERVICE_NAME_MAX])
 		const u64 signers = signing_members(s, c) & pbft_all_voters(v);
 
 		pbft_health_text(name, s->text, SERVICE_NAME_MAX - 1);
+		memcpy(&more, s->digest, sizeof(more));
+		*version = le32_to_cpu(more.version);
 		free(s);
-		for_each_replica(id, signers)
+		for_each_replica(id, signers) {
 			strcpy(names[id], name);
+			versions[id] = *version;
+		}
 		known |= signers;
 		same = 0;
 		for_each_replica(id, known)
-			same |= (u64)!strcmp(names[id], name) << id;
+			same |= (u64)(!strcmp(names[id], name) && versions[id] == *version) << id;
 	}
 	pbft_cert_fetch_end(&ask);
 	return pbft_has_honest(v, same);

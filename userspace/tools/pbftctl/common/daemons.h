@@ -23,8 +23,8 @@ enum standby_state ask_standby(const struct pbft_cluster *c, u32 id);
 bool voter_runs(const struct pbft_cluster *c, u32 id);
 
 #define SERVICE_NAME_MAX	64
-/* Find the name of the service, which more than f voters must have signed. Return false if not. */
-bool ask_service(const struct pbft_cluster *c, char name[SERVICE_NAME_MAX]);
+/* Find the service's name and version. Return false unless more than f voters have signed them. */
+bool ask_service(const struct pbft_cluster *c, char name[SERVICE_NAME_MAX], u32 *version);
 /* Fetch the standbys' reports into @reports, by id. Return the standbys that have sent one. */
 u64 ask_standbys(const struct pbft_cluster *c, struct pbft_standby_report reports[PBFT_N_MAX]);
 

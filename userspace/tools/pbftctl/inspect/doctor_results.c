@@ -176,7 +176,7 @@ static sample_fn find_sample(const struct doctor *d)
 
 	if (d->daemons)
 		pbft_health_text(name, DAEMON(d, d->s->self)->service, sizeof(DAEMON(d, 0)->service));
-	else if (d->here || !d->admins || !ask_service(d->v->cluster, name))
+	else if (d->here || !d->admins || !ask_service(d->v->cluster, name, &(u32){ 0 }))
 		return try_service(d->v->client);
 	return !strcmp(name, "mvcc") ? sample_mvcc :
 	       !strcmp(name, "kv") || !strcmp(name, "redis") ? sample_kv : NULL;

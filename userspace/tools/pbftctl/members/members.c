@@ -476,9 +476,9 @@ const struct pbft_cluster *admin_pending(const struct admin_session *s)
 	return s->t.m.next;
 }
 
-const struct pbft_role *admin_role(const struct admin_session *s, u32 client)
+const struct pbft_rules *admin_rules(const struct admin_session *s)
 {
-	return pbft_members_role(&s->t.m, client);
+	return s->t.m.rules;
 }
 
 static int sign_alone(struct connection *t, struct pbft_change *ch, const char *path)

@@ -29,8 +29,8 @@ int admin_fetch(struct admin_session *s);
 const struct pbft_cluster *admin_cluster(const struct admin_session *s);
 /* Like admin_cluster(), for the next epoch if a change is pending, and otherwise NULL. */
 const struct pbft_cluster *admin_pending(const struct admin_session *s);
-/* Like admin_cluster(), for the role of @client, which is NULL if it is unrestricted. */
-const struct pbft_role *admin_role(const struct admin_session *s, u32 client);
+/* Like admin_cluster(), for the roles. */
+const struct pbft_rules *admin_rules(const struct admin_session *s);
 /*
  * Build a membership change that consists only of @step, sign it with the key in the file
  * @admin_key, and submit it. This does not wait for a new epoch.

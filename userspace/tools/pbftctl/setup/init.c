@@ -25,6 +25,7 @@ struct init {
 	const struct command *cmd;
 	const char *dir, *service, *from;
 	struct values set;
+	struct import_options accepted;
 	u64 revision;		/* of --after-revision */
 	u32 n;
 	struct {
@@ -55,6 +56,7 @@ static int read_snapshot(struct init *in)
 
 	if (rc)
 		return rc;
+	demand_decisions(&f, &in->accepted);
 	progress_begin("verifying");
 	rc = pbft_snap_verify(&f, &in->snapshot, err) ? failed(in->cmd, "%s", err) : 0;
 	progress_end();
@@ -315,6 +317,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		{ .name = "from", .value = &in.from },
 		{ .name = "after-revision", .number = &in.revision,
 		  .range = NUMBER(1, PBFT_ORIGIN_REVISION_MAX) },
+		IMPORT_OPTIONS(&in.accepted),
 	};
 	const int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), machines, 1, PBFT_N_MAX) ?:
 		       generate(&in, machines);
@@ -328,7 +331,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_init = {
 	.name = "init",
-	.args = "MACHINE... [-o DIR] [--service SERVICE] [--set Key=Value]... [--from SNAPSHOT] [--after-revision N]",
+	.args = "MACHINE... [-o DIR] [--service SERVICE] [--set Key=Value]... [--from SNAPSHOT] [--after-revision N] " IMPORT_ARGS,
 	.summary = "Create the bundles that machines use to join a new cluster.",
 	.help =
 	"A MACHINE is a host name or an address, with :PORT unless that is " DEFAULT_PORT ".\n"
@@ -338,6 +341,8 @@ const struct command cmd_init = {
 	"  --set Key=Value    add a [Cluster] setting, such as Timeout=500ms; may be repeated\n"
 	"  --from SNAPSHOT    start the cluster with the state and clients of this snapshot,\n"
 	"                     which may be one of etcd\n"
-	"  --after-revision N with --from: begin above revision N, whatever the clocks say\n",
+	"  --after-revision N with --from: begin above revision N, whatever the clocks say\n"
+	"  --without-auth     import an etcd although its authentication is lost\n"
+	"  --ignore-alarm     import an etcd although it has the alarm CORRUPT\n",
 	.run = run,
 };

@@ -25,7 +25,7 @@
 
 struct invite {
 	const struct command *cmd;
-	const char *dir, *replace, *service, *role, *key_file;
+	const char *dir, *replace, *service, *role, *key_file, *submitter;
 	bool add, client;
 	u32 client_id;
 	bool joined;		/* the machine already runs as a standby, and needs no bundle */
@@ -65,12 +65,31 @@ static int find_service(struct invite *v)
 		return 0;
 	}
 	snprintf(path, sizeof(path), "%s/" CLIENTS_BUNDLE, v->dir);
+	/* Nothing uses the service of an invited client's bundle. */
+	if (v->client && access(path, F_OK)) {
+		strcpy(v->b.service, "mvcc");
+		return 0;
+	}
 	if (access(path, F_OK))
 		return usage_error(v->cmd, "%s is missing: name the directory that init has written by --dir, or the cluster's service by --service", path);
 	rc = bundle_read(v->cmd, &b, path);
 	strcpy(v->b.service, b.service);
 	bundle_free(&b);
 	return rc;
+}
+
+/* The cluster knows which version of the user's own service it runs, but not the program's path. */
+static int check_own_service(struct invite *v, const struct pbft_cluster *c)
+{
+	char name[SERVICE_NAME_MAX], now[SERVICE_NAME_MAX + 64] = "the version that the cluster runs";
+	u32 version;
+
+	if (v->service || !service_file(v->b.service))
+		return 0;
+	if (c && ask_service(c, name, &version))
+		sprintf(now, "version %u of %s, which the cluster runs", version, name);
+	return usage_error(v->cmd, "give --service with the new machine's program for %s; the cluster began with --service %s",
+			   now, v->b.service);
 }
 
 static int write_bundle(struct invite *v, const struct pbft_cluster *c, enum bundle_role role)
@@ -224,7 +243,8 @@ static int invite_member(struct invite *v, struct admin_session *s)
 	int rc = v->replace ? find_voter(v, admin_cluster(s), &voter) : 0;
 
 	v->voter = voter;
-	rc = rc ?: find_standby_endpoint(v, admin_cluster(s)) ?: register_standby(v, s);
+	rc = rc ?: check_own_service(v, admin_cluster(s)) ?:
+	     find_standby_endpoint(v, admin_cluster(s)) ?: register_standby(v, s);
 	if (rc)
 		return rc;
 	node = member_at(admin_cluster(s), v->standby_at);
@@ -325,6 +345,8 @@ static int register_client(struct invite *v, struct admin_session *s)
 	u64 number;
 	int rc;
 
+	if (!v->role && pbft_rules_in_use(admin_rules(s)))
+		return usage_error(v->cmd, "the cluster has roles, so say what the client may do: give --role ROLE, or --role " PBFT_NO_ROLE " for all rights");
 	for (const struct pbft_node *old = c->clients; old < c->clients + c->n_clients; old++)
 		if (!old->removed && !strcmp(old->name, v->name))
 			failed(v->cmd, "warning: client %u has the name %s too, and its key stays valid until \"pbftctl apply revoke %u\"",
@@ -367,9 +389,9 @@ static void report_client(const struct invite *v, const struct pbft_role *role)
 static int invite_client(struct invite *v, struct admin_session *s)
 {
 	int rc = read_old_client(v, admin_cluster(s)) ?: v->client_id ? 0 : register_client(v, s);
-	const struct pbft_role *role = admin_role(s, v->client_id);
+	const struct pbft_role *role = pbft_rules_role(admin_rules(s), v->client_id);
 
-	if (!rc && v->role && (!role || strcmp(role->name, v->role)))
+	if (!rc && v->role && strcmp(role ? role->name : PBFT_NO_ROLE, v->role))
 		return failed(v->cmd, "%s has the key of client %u, which lacks the role %s: choose another name, or use \"pbftctl apply assign %u %s\"",
 			      v->bundle, v->client_id, v->role, v->client_id, v->role);
 	rc = rc ?: write_bundle(v, admin_cluster(s), BUNDLE_CLIENT);
@@ -386,7 +408,7 @@ static int prepare_client(struct invite *v, const char *machine, char name[NAME_
 
 	if (v->add || v->replace)
 		return usage_error(v->cmd, "a client does not vote, so --client excludes --add and --replace");
-	if (v->role && pbft_role_name_check(v->role, why))
+	if (v->role && strcmp(v->role, PBFT_NO_ROLE) && pbft_role_name_check(v->role, why))
 		return usage_error(v->cmd, "--role: %s", why);
 	if (check_client_name(v->cmd, machine))
 		return EXIT_USAGE;
@@ -455,12 +477,13 @@ static int prepare(struct invite *v, const char *machine)
 
 static int open_session(struct invite *v, struct admin_session **s, u64 deadline)
 {
+	const char *own_key = access(v->client_key, F_OK) ? NULL : v->client_key;
 	const struct admin_options o = {
-		.cluster_file = v->conf, .key_file = v->client_key, .deadline = deadline,
+		.cluster_file = v->conf, .key_file = v->submitter ?: own_key, .deadline = deadline,
 	};
 	const int rc = admin_connect(s, v->cmd, &o) ?: admin_fetch(*s);
 
-	if (rc == EXIT_TIMEOUT)
+	if (rc == EXIT_TIMEOUT && o.key_file == v->client_key)
 		failed(v->cmd, "if the client's key was rotated, copy the new one to %s", v->client_key);
 	return rc;
 }
@@ -475,6 +498,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		{ .name = "client", .flag = &v.client },
 		{ .name = "role", .value = &v.role },
 		{ .name = "add", .flag = &v.add },
+		{ .name = "key", .letter = 'k', .value = &v.submitter },
 		{ .name = "dir", .value = &v.dir },
 		{ .name = "service", .value = &v.service, .claims = 1 },
 		{ .name = "standby-key", .value = &v.key_file },
@@ -485,7 +509,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		 prepare(&v, machine);
 
 	if (!rc && v.key_file)
-		rc = invite_registered(&v);
+		rc = check_own_service(&v, NULL) ?: invite_registered(&v);
 	else if (!rc)
 		rc = open_session(&v, &s, deadline) ?: (v.client ? invite_client : invite_member)(&v, s);
 	admin_close(s);
@@ -497,20 +521,24 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_invite = {
 	.name = "invite",
-	.args = "MACHINE [--client] [--role ROLE] [--replace VOTER] [--add] [--dir DIR] [--service SERVICE] [--standby-key FILE] [--timeout SECONDS]",
+	.args = "MACHINE [--client] [--role ROLE] [--replace VOTER] [--add] [--dir DIR] [-k FILE] [--service SERVICE] [--standby-key FILE] [--timeout SECONDS]",
 	.summary = "Create the bundle that a machine uses to join a running cluster.",
 	.help =
 	"By default the machine becomes a standby. If changes need the signatures of more than\n"
 	"one administrator, use pbftctl apply instead.\n"
 	"  --client           register a client with a key of its own; MACHINE is any name\n"
-	"  --role ROLE        limit that client to what pbftctl apply has allowed this role\n"
+	"  --role ROLE        limit that client to what pbftctl apply has allowed this role;\n"
+	"                     all is no limit; needed once the cluster has a role\n"
 	"  --replace VOTER    replace this voter, given by name or id, with the machine, which\n"
 	"                     may have the same name and port\n"
 	"  --add              add the machine as a voter\n"
 	"  --dir DIR          the directory created by pbftctl init, with cluster.conf,\n"
 	"                     client.key and admin.key; the bundle is also written there;\n"
 	"                     default: that of $PBFT_CLUSTER if it has admin.key, or cluster\n"
-	"  --service SERVICE  the cluster's service; default: the one in DIR/clients.bundle\n"
+	"  -k, --key FILE     submit the change with this key of any client, instead of\n"
+	"                     DIR/client.key\n"
+	"  --service SERVICE  the cluster's service; default: the one in DIR/clients.bundle,\n"
+	"                     unless that is your own, which an upgrade may have moved\n"
 	"  --standby-key FILE only write the bundle of the standby that has this private key\n"
 	"                     in DIR/cluster.conf; this does not need the cluster\n"
 	"  --timeout SECONDS  exit with status 3 after this time; default 180\n",

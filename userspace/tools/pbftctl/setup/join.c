@@ -361,11 +361,12 @@ static int restore(const struct join *j, const char *db)
 	/*
 	 * A restore refuses clients that were unknown or revoked in the snapshot, unless they are
 	 * in @new_clients. List all clients of the cluster file there, because pbftctl init either
-	 * took them from the snapshot or created them.
+	 * took them from the snapshot or created them. It creates only the operator's.
 	 */
 	const struct pbft_restore_opts o = {
 		.dir = db, .cluster = c, .new_clients = ids, .n_new_clients = c->n_clients,
 		.id = j->b.snapshot, .time = j->b.time, .revision = j->b.revision,
+		.new_are_unrestricted = true,
 	};
 	struct pbft_snap_info info = { 0 };
 	struct pbft_snap_file f;
