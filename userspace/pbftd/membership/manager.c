@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "lib/log/log.h"
+#include "apply/service.h"
 #include "manager.h"
 
 #define TICK		(100 * NSEC_PER_MSEC)
@@ -163,18 +164,21 @@ static int collect_bootstrap_cert(struct pbft_manager *s, u64 now)
 /*
  * Publish our clock reading, the state's size and the other values that a prospective voter needs
  * for its readiness checks (readiness.h). Republish them, at most once a second, when the size
- * crosses a multiple of SIZE_STEP. Also republish while a membership change is pending, because new
- * voters then need a current clock reading.
+ * crosses a multiple of SIZE_STEP or the service's version changes. Also republish while a
+ * membership change is pending, because new voters then need a current clock reading.
  */
 static int publish_requirements(struct pbft_manager *s, u64 now)
 {
 	const u64 size = s->st->used / SIZE_STEP;
-	const bool outdated = s->members.next || s->published_size != size;
+	const u32 version = pbft_service_of(s->st)->version;
+	const bool outdated = s->members.next || s->published_size != size ||
+			      s->published_version != version;
 
 	if (s->published_at && !(outdated && now - s->published_at >= NSEC_PER_SEC))
 		return 0;
 	s->published_at = now;
 	s->published_size = size;
+	s->published_version = version;
 	return pbft_requirements_publish(&s->config, s->st);
 }
 

@@ -58,6 +58,7 @@ struct pbft_manager {
 	 * (readiness.h), and the state's size at that time.
 	 */
 	u64 published_at, published_size;
+	u32 published_version;
 	struct pbft_task *task;
 };
 
