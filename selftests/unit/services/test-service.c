@@ -247,7 +247,7 @@ static void test_skip(void)
 {
 	const char *const ops[] = { "late;put s 1", "put s 2;refuse", "abort", "put s 3" };
 	struct pbft_digest root, again;
-	char option[160];
+	char option[300];
 	u64 seq;
 
 	if (start("odd 1", LONG) || open_as(service, "odd")) {
@@ -255,7 +255,7 @@ static void test_skip(void)
 		return;
 	}
 	seq = st->head.seq + 1;
-	snprintf(option, sizeof(option), "operation 3 of batch %llu, client 102, \"abort\"; if all replicas exit with this error, start each with --skip %llu.3",
+	snprintf(option, sizeof(option), "operation 3 of batch %llu, client 102, \"abort\"; if it lacks memory, raise --service-memory from 1024 MB, or give its runtime a lower limit, such as -Xmx; if all replicas exit with this error, start each with --skip %llu.3",
 		 (unsigned long long)seq, (unsigned long long)seq);
 	ok(batch(false, ops, 4) && strstr(st->err, option), "%s", st->err);
 	pbft_store_close(st);

@@ -37,7 +37,8 @@ check "the log reports that the operation fails on a quorum" logs 1 'fails on a 
 check "the cluster continues with its state after the refused operation" counts visits 2
 run 3 mine
 check "a replica that was down catches up past the refused operation" within 300 follows
-ends_one() { kv 100 call mine >out && grep -q 'unless a quorum.*"mine"' log.3; }
+ends_one() { kv 100 call mine >out && grep -q 'unless a quorum' log.3 &&
+	grep -qs '"mine"' db.3/evidence; }
 check "an operation that crashes one replica's service is executed by the others" \
 	within 300 ends_one
 check "the operation that crashed one replica's service has taken effect" \

@@ -145,8 +145,9 @@ static int check_endpoints(const struct pbft_readiness *r, struct pbft_node_conf
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&next->cfg);
 	/* A NAT may not turn our own connection back to us. The others test our endpoint. */
-	const u64 self = BIT_ULL(pbft_cluster_serial(next, p->self->serial)->id);
-	const u64 reached = (r->endpoints.reached | self) & pbft_all_voters(v);
+	const struct pbft_node *self = pbft_cluster_member(next, p->sign_key);
+	const u64 reached = (r->endpoints.reached | (self ? BIT_ULL(self->id) : 0)) &
+			    pbft_all_voters(v);
 
 	if (!pbft_is_quorum(v, reached))
 		return not_ready(p, "no quorum answers by TCP at the endpoints of the new epoch; no answer from %s",
