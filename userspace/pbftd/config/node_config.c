@@ -92,7 +92,8 @@ static int load_key(struct pbft_node_config *p)
 	const struct pbft_user_opts *u = &p->o->user;
 	int ret = pbft_key_load_unshared(u->key_path, u->lax_key, p->key, p->err, sizeof(p->err));
 
-	if (!p->o->db || access(saved.s, F_OK))
+	/* A file that others may read is refused in any case. */
+	if (ret == -EACCES || !p->o->db || access(saved.s, F_OK))
 		return ret;
 	ret = ret ? 0 : is_member_key(p, p->key);
 	if (ret)
@@ -448,8 +449,10 @@ static int keep_key(struct pbft_node_config *p, const u8 key[32])
 
 int pbft_node_keep_key(struct pbft_node_config *p)
 {
+	const struct path path = in_dir(p->dir, RUNNING_KEY);
 	u8 kept[32];
-	const bool same = !pbft_key_load(in_dir(p->dir, RUNNING_KEY).s, true, kept, NULL, 0) &&
+	/* Kubernetes may have given the group access to all files of the volume. */
+	const bool same = !chmod(path.s, 0600) && !pbft_key_load(path.s, true, kept, NULL, 0) &&
 			  !memcmp(kept, p->key, sizeof(kept));
 
 	explicit_bzero(kept, sizeof(kept));
