@@ -72,5 +72,5 @@ done
 ask new 'set last 1' >out
 within 120 votes 0 && stop 0
 check_is "a dump has only what came after the FLUSHALL" \
-	"$(pbftd --dump-records --db "$(db 0)" --service redis)" "$(app dump)"
+	"$(pbftd --dump-records --db "$(db 0)" --service redis | tr '\0' ' ')" "last 1 "
 done_testing
