@@ -26,7 +26,7 @@ unit-redis-resp-src += userspace/gateway/redis/resp.c
 unit-library-lib = $(public)
 
 # These begin at an old cluster version, so that today's rules meet the records that it has left.
-$(foreach t,results mvcc-large mvcc-storage redis-clean redis-exact redis-random, \
+$(foreach t,results mvcc-large mvcc-storage redis-clean redis-random, \
 	$(eval unit-$(t)-lib = $$(old-rules) $$(testing)))
 
 .PHONY: unit-list core-units
