@@ -59,7 +59,8 @@ class Build:
         for line in plan.stdout.splitlines():
             words = shlex.split(line.partition(" 2>")[0]) if " -o " in line else []
             if "-c" in words:
-                self.compile[words[-1]] = words
+                # A source with old rules is compiled a second time, for pbft-convert.
+                self.compile.setdefault(words[-1], []).append(words)
             elif words:
                 self.link[os.path.basename(words[words.index("-o") + 1])] = words
 
@@ -73,12 +74,12 @@ class Build:
         if name.endswith(".h"):
             sources = [s for s in self.compile
                        if s.startswith(("kmod/core/", "selftests/"))]
-        for source in sources:
-            words = list(self.compile[source])
+        for source, words in ((s, list(w)) for s in sources for w in self.compile[s]):
             if os.path.exists(os.path.join(where, source)):
                 words[-1] = os.path.join(where, source)
-            words[words.index("-o") + 1] = os.path.join(where, source[:-2] + ".o")
-            os.makedirs(os.path.dirname(os.path.join(where, source)), exist_ok=True)
+            at = words.index("-o") + 1
+            words[at] = os.path.join(where, os.path.relpath(words[at], os.path.join(B, "obj")))
+            os.makedirs(os.path.dirname(words[at]), exist_ok=True)
             at = words.index("-MT")
             del words[at:at + 2]
             words = [w for w in words if w not in ("-Werror", "-MMD", "-MP")]
