@@ -219,9 +219,9 @@ static int check_limits(struct etcd *e)
 static int check_decisions(struct etcd *e)
 {
 	if (e->is_corrupt && e->bolt.f->refuses_alarm)
-		return bolt_refuse(&e->bolt, "has etcd's alarm CORRUPT, so its data may be wrong: take an earlier snapshot, or give --ignore-alarm if you know that this member's data is right");
+		return bolt_refuse(&e->bolt, "has the alarm CORRUPT, so its data may be wrong: take an earlier snapshot, or give --ignore-alarm if you know that this member's data is right");
 	if (e->has_auth && e->bolt.f->refuses_auth)
-		return bolt_refuse(&e->bolt, "is of an etcd with authentication, and a gateway checks no passwords: plan a role and a gateway for each application, with --allow-user or TLS, and then give --without-auth");
+		return bolt_refuse(&e->bolt, "has authentication enabled, and a gateway checks no passwords: plan a role and a gateway for each application, with --allow-user or TLS, and then give --without-auth");
 	return 0;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
-#include "lib/log/log.h"
 #include "apply/service.h"
+#include "lib/log/log.h"
 #include "manager.h"
 
 #define TICK		(100 * NSEC_PER_MSEC)

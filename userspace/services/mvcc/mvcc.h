@@ -195,9 +195,7 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op);
 int mvcc_end(struct mvcc *m);
 /* Refuse a request that would add @bytes to a full store. Deletions are never refused. */
 int mvcc_check_space(struct mvcc *m, u64 bytes);
-/* Return whether the free space is less than both @bytes and a quarter of the store's limit. */
-bool mvcc_lacks_room(const struct pbft_store *st, u64 bytes);
-/* Return whether the store lacks room for a request of the largest size. */
+/* Return whether the store lacks room for a request of the largest size, or a quarter of itself. */
 bool mvcc_is_full(const struct mvcc *m);
 
 /* ---- limits on work (work.c) ----------------------------------------------------------- */

@@ -285,15 +285,11 @@ int mvcc_check_space(struct mvcc *m, u64 bytes)
 	return PBFT_MVCC_NO_SPACE;
 }
 
-bool mvcc_lacks_room(const struct pbft_store *st, u64 bytes)
-{
-	return st->used + st->results + min(bytes, st->limit / 4) > st->limit;
-}
-
 /* Until the voters have agreed on a limit it is local, and must not affect a result. */
 bool mvcc_is_full(const struct mvcc *m)
 {
 	const struct pbft_store *st = m->op->st;
+	const u64 room = min_t(u64, PBFT_MVCC_REQUEST_MAX, st->limit / 4);
 
-	return st->apply->limit_replicated && mvcc_lacks_room(st, PBFT_MVCC_REQUEST_MAX);
+	return st->apply->limit_replicated && st->used + st->results + room > st->limit;
 }
