@@ -84,4 +84,12 @@ occupy 2
 boot 2
 check "a voter that cannot listen on its address can be moved" change move 2 "$(address 6)"
 check "the moved voter votes at its new address" votes 2
+
+halt TERM 3
+cp keys/client-100.key keys/replica-3.key
+boot 3
+{ votes 3 && change rekey && votes 0 1 2 3; } || bail "no new epoch with a wrong key file"
+halt TERM 3
+check "a new epoch does not overwrite a file with somebody else's key" \
+	cmp keys/client-100.key keys/replica-3.key
 done_testing

@@ -447,16 +447,22 @@ static int keep_key(struct pbft_node_config *p, const u8 key[32])
 	return rc == -ENOENT ? save_key(p, RUNNING_KEY, key) : failed(p, path.s, rc);
 }
 
-int pbft_node_keep_key(struct pbft_node_config *p)
+static bool has_key_in_use(const struct pbft_node_config *p, const char *path)
 {
-	const struct path path = in_dir(p->dir, RUNNING_KEY);
 	u8 kept[32];
-	/* Kubernetes may have given the group access to all files of the volume. */
-	const bool same = !chmod(path.s, 0600) && !pbft_key_load(path.s, true, kept, NULL, 0) &&
+	const bool same = !pbft_key_load(path, true, kept, NULL, 0) &&
 			  !memcmp(kept, p->key, sizeof(kept));
 
 	explicit_bzero(kept, sizeof(kept));
-	return same ? 0 : keep_key(p, p->key);
+	return same;
+}
+
+int pbft_node_keep_key(struct pbft_node_config *p)
+{
+	const struct path path = in_dir(p->dir, RUNNING_KEY);
+
+	/* Kubernetes may have given the group access to all files of the volume. */
+	return !chmod(path.s, 0600) && has_key_in_use(p, path.s) ? 0 : keep_key(p, p->key);
 }
 
 int pbft_node_rotate_key(struct pbft_node_config *p)
@@ -464,7 +470,8 @@ int pbft_node_rotate_key(struct pbft_node_config *p)
 	const char *path = p->o->user.key_path;
 	int rc = keep_key(p, p->next_key);
 
-	if (!rc && pbft_node_has_key_file(p))
+	/* A file with any other key may be its only copy, which -k has named by mistake. */
+	if (!rc && pbft_node_has_key_file(p) && has_key_in_use(p, path))
 		rc = failed(p, path, overwrite_file(path, p->next_key));
 	if (rc)
 		return rc;
