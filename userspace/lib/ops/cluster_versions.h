@@ -38,7 +38,6 @@ enum {
 	PBFT_SINCE_TIME_GRAMMAR = 7,	/* the step "set" takes every form of a time */
 	PBFT_SINCE_EXACT_REDIS = 7,	/* redis counts writes, and flushes at once */
 	PBFT_SINCE_GRANTED_RIGHTS = 7,	/* where roles are in use, a new client needs an assignment */
-	PBFT_SINCE_KEPT_HISTORY = 7,	/* a full store keeps the history that Retain promises */
 	PBFT_SINCE_RESULT_AGE = 7,	/* a stored result is dropped after a while */
 };
 
