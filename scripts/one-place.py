@@ -73,7 +73,7 @@ def main() -> int:
             elsewhere(sources, r"\bgetopt\w*\(", "userspace/", "userspace/lib/cli/options.c"),
         "the store declares no function that apply defines": declared_by_store(sources),
         "one file of the daemon opens clients":
-            elsewhere(sources, r"\bpbft_client_open\(", daemon, daemon + "loop/self_client.c"),
+            elsewhere(sources, r"\bpbft_client_open\(", daemon, daemon + "config/own_client.c"),
         "one file of the daemon hands datagrams to the backend":
             elsewhere(sources, r"->peer_send\(", daemon, daemon + "loop/backend.c"),
         f"the unit tests need fewer than {UNIT_RULES_MAX} lines of rules":

@@ -9,13 +9,14 @@ import sys
 import time
 from collections import namedtuple
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 from wire import Redis
 
 CLIENTS = 4
 KEYS = "abz"    # on both sides of the keys of Redis.fill()
 # A word in capitals stands for one of its choices, and what is in brackets occurs up to 3 times.
-CHOICES = {
+CHOICES: dict[str, Any] = {
     "K": KEYS, "F": "fgh", "V": ["1", "2", "x", ""], "N": [-2, -1, 0, 1, 2, 3, "x"],
     "T": [100000, 200000, 0, "x"], "AT": [4000000000, 4100000000], "END": ["left", "right"],
     "SET": ["nx", "xx", "get", "keepttl", "ex 100000", "ex 0", "exat 4000000000"],
@@ -36,10 +37,11 @@ QUEUED = [form.strip() for form in FORMS.replace("\n", ";").split(";")]
 ALONE = ["keys ?", "keys ?", "hscan K 0 [SCAN]"]
 ALL_KEYS = ["dbsize", "flushall", "scan 0 [SCAN] count 1000"]
 
+Commands = list[list[Any]]
 Call = namedtuple("Call", "client commands replies began ended")
 
 
-def command(forms):
+def command(forms: list[str]) -> list[str]:
     form = random.choice(forms)
     if "[" in form:
         head, rest = form.split("[")
@@ -49,7 +51,7 @@ def command(forms):
     return [part for word in words for part in word.split(" ")]
 
 
-def step(forms):
+def step(forms: list[str]) -> Commands:
     """Return the commands of one call that Redis executes at once."""
     kind = random.random()
     if kind < 0.1:
@@ -59,7 +61,7 @@ def step(forms):
     return [command(forms)]
 
 
-def canonical(words, reply):
+def canonical(words: list[Any], reply: Any) -> Any:
     """Sort what Redis returns in no particular order."""
     if not isinstance(reply, list):
         return reply
@@ -72,19 +74,19 @@ def canonical(words, reply):
     return reply
 
 
-def execute(connection, commands):
+def execute(connection: Any, commands: Commands) -> list[Any]:
     replies = connection.pipeline(commands)
     if commands[-1] == ["exec"] and isinstance(replies[-1], list):
         replies[-1] = list(map(canonical, commands[1:-1], replies[-1]))
     return list(map(canonical, commands, replies))
 
 
-def contents():
-    forms = (["get"], ["hgetall"], ["lrange", 0, -1])
+def contents() -> Commands:
+    forms: tuple[list[Any], ...] = (["get"], ["hgetall"], ["lrange", 0, -1])
     return [[form[0], key, *form[1:]] for key in KEYS for form in forms]
 
 
-def sequential(servers, gateways, rounds):
+def sequential(servers: list[Any], gateways: list[Any], rounds: int) -> None:
     """Clients take turns, so each reply must be the one of Redis."""
     history = []
     for _ in range(rounds * 30):
@@ -95,13 +97,13 @@ def sequential(servers, gateways, rounds):
     print(f"# {len(history)} calls have the replies of Redis")
 
 
-def reset(connections):
+def reset(connections: list[Any]) -> None:
     for connection in connections:
         connection("unwatch")
     connections[0]("del", *KEYS)
 
 
-def is_linearizable(servers, done, left):
+def is_linearizable(servers: list[Any], done: list[Call], left: list[Call]) -> bool:
     """Can Redis, which has executed @done, give the replies of @left in a possible order?"""
     for call in left:
         if any(other.ended < call.began for other in left):
@@ -115,8 +117,8 @@ def is_linearizable(servers, done, left):
     return not left
 
 
-def concurrent(servers, gateways, rounds):
-    def run(client, steps):
+def concurrent(servers: list[Any], gateways: list[Any], rounds: int) -> None:
+    def run(client: int, steps: list[Commands]) -> list[Call]:
         calls = []
         for commands in steps:
             began = time.monotonic_ns()
@@ -147,13 +149,14 @@ def concurrent(servers, gateways, rounds):
     print(f"# {count} calls are linearizable, and {overlaps} pairs of them overlap")
 
 
-def main():
+def main() -> None:
     seed = int(os.environ.get("SEED", time.time()))
     print(f"# SEED={seed}", flush=True)
     random.seed(seed)
     case, server, *paths = sys.argv[1:]
-    servers = [Redis(server) for _ in range(CLIENTS)]
-    gateways = [Redis(paths[i % len(paths)]) for i in range(CLIENTS)]
+    servers = [Redis(server) for _ in range(CLIENTS)]  # type: ignore[no-untyped-call]
+    gateways = [Redis(paths[i % len(paths)])    # type: ignore[no-untyped-call]
+                for i in range(CLIENTS)]
     for side in servers, gateways:
         side[0]("flushall")
     {"sequential": sequential, "concurrent": concurrent}[case](

@@ -3,15 +3,17 @@
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 from wire import Redis
 
-r, other = Redis(sys.argv[2]), Redis(sys.argv[3])
+r: Any = Redis(sys.argv[2])         # type: ignore[no-untyped-call]
+other: Any = Redis(sys.argv[3])     # type: ignore[no-untyped-call]
 
 
-def keys():
+def keys() -> None:
     """One key moves between the first page and the last, while many others come and go."""
-    def list_often():
+    def list_often() -> None:
         for _ in range(10):
             found = r("keys", "*")
             assert len(set(found)) == len(found) == 20001 + 100, len(found)
@@ -28,7 +30,7 @@ def keys():
         listing.result()
 
 
-def flushall():
+def flushall() -> None:
     r.fill(20000)
     r.send(["flushall"])
     while other("exists", "fill0"):
@@ -37,7 +39,7 @@ def flushall():
     assert r("keys", "*") == ["a", "z"]
 
 
-def cursors():
+def cursors() -> None:
     r.fill(1000)
     cursor, _ = r("scan", 0, "count", 500)
     other("scan", 0)
@@ -45,7 +47,7 @@ def cursors():
     assert len(r("scan", cursor, "count", 900)[1]) == 500
 
 
-def select():
+def select() -> None:
     r("set", "a", 1)
     commands = [("flushdb",), ("get", "a"), ("del", "a"), ("keys", "*"), ("scan", 0),
                 ("hscan", "h", 0), ("watch", "a"), ("dbsize",)]
@@ -56,12 +58,12 @@ def select():
         assert r.pipeline([("ping",), ("select", 0), ("get", "a")]) == ["+PONG", "+OK", "1"]
 
 
-def failed_watch():
+def failed_watch() -> None:
     replies = r.pipeline([("watch", "k" * 241), ("multi",), ("set", "a", 1), ("exec",)])
     assert replies[0][0] == "-" and replies[3] is None, replies
 
 
-def expiry():
+def expiry() -> None:
     """A key ends on time for a gateway, although the voters confirm that only later."""
     for _ in range(10):
         r("set", "a", 1, "px", 20)

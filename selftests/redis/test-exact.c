@@ -123,6 +123,22 @@ static bool aborts(void)
 	return *test_run(op.b, op.len).data;
 }
 
+static bool any_record_has(const char *text)
+{
+	struct pbft_op scan = { .st = test_db };
+	struct pbft_pairs pairs;
+	bool found = false;
+	MDB_val k, v;
+
+	if (pbft_pairs_start(&scan, &pairs, "", 0, "", 0))
+		abort();
+	while (pbft_pairs_next(&pairs, &k, &v) > 0)
+		found |= memmem(k.mv_data, k.mv_size, text, strlen(text)) ||
+			 memmem(v.mv_data, v.mv_size, text, strlen(text));
+	pbft_pairs_end(&pairs);
+	return found;
+}
+
 static void test_watch(void)
 {
 	u64 used;
@@ -145,7 +161,12 @@ static void test_watch(void)
 	redis_returns("FLUSHALL x", "$-1");
 	ok(aborts(), "and a FLUSHALL that deletes the key");
 
+	run(0, "SET token 1");
+	run(0, "WATCH token");
+	ok(any_record_has("token"), "a watched key is stored");
+	run(0, "FLUSHALL x");
 	sweep_all();
+	ok(!any_record_has("token"), "its name does not outlast a FLUSHALL");
 	watch();
 	repeat(16000, "WATCH a%05u");
 	ok(!aborts(), "a WATCH outlasts that of 16000 other keys");

@@ -131,7 +131,7 @@ class Cluster:
         for machine in voters:
             machine.programs = programs
             machine.join(self.bundle(machine), "--restore", snapshot)
-            machine.start()
+            machine.start(genesis=True)
         self.members = Members(1, self.members.faults, voters, [], dict.fromkeys(voters, 1))
 
     def starts(self) -> int:

@@ -100,7 +100,6 @@ gateway pbft-redis --allow-user "$nobody"
 check "the advice admits the user" redis_says 65534 '^1$' -p $tcp get first
 check "also at a Unix socket" redis_says 65534 '^1$' -s app/socket get first
 # The client's write may fail before it has read the reason, so the log must have that.
-redis_says 4001 'DENIED\|Broken pipe\|reset by peer' -s app/socket get first &&
-	logs g 'the connection is refused.*4001'
+! redis_says 4001 '^1$' -s app/socket get first && logs g 'the user 4001 may not'
 ok $? "which refuses others"
 done_testing

@@ -24,7 +24,8 @@ check "differing results end an operation, with the cause" \
 check_is "the client goes on" "$(app call visits)" 2
 
 # The membership must be in the state, which is all that the rescue keeps.
-within 120 has_version "$top_version" && app call order >out || bail "no answer: $(cat err)"
+within 120 has_version "$top_version" || bail "the state lacks the members: $(cat err)"
+app call order >out || bail "no answer"
 visits=2
 is_split()
 {

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # A tool that reads a running replica's database keeps it from reusing pages. If its output is not
 # taken, or the tool is stopped, it must end before the file has grown much.
-# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+# shellcheck source=selftests/user/lib.sh disable=SC2119,SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 
 overwrite()
@@ -25,8 +25,8 @@ stalls()
 	"$@" >pipe 2>err &
 	reader=$!
 	pids="$pids $!"
-	within 120 [ -s taken ] && kill "-$signal" $reader && within 300 has_ended &&
-		grep -q 'taken too slowly' err && ! wait $reader && [ "$(megabytes)" -lt $((before + 128)) ]
+	within 120 [ -s taken ] && kill "-$signal" "$reader" && within 300 has_ended &&
+		grep -q 'taken too slowly' err && ! wait "$reader" && [ "$(megabytes)" -lt $((before + 128)) ]
 }
 
 new_cluster

@@ -5,7 +5,8 @@
  * if nobody has written the key.
  *
  * The replicas do not learn when a client stops watching. They keep the WATCHED_MAX records that
- * were asked for last, and a transaction whose record was dropped is aborted.
+ * were asked for last, and a transaction whose record was dropped is aborted. A record may outlast
+ * its key, so it has only the digest of the name.
  */
 #include "core/base/hash.h"
 #include "redis.h"
@@ -24,19 +25,24 @@ struct watched {
 	__le64 turn;		/* in the queue of REDIS_WATCH_TURN records */
 };
 
-static u32 watched_key(const void *name, u32 len, u8 out[2 + REDIS_NAME_MAX])
+struct watched_key {
+	u8 prefix[2];
+	struct pbft_digest name;
+};
+
+static struct watched_key key_of(const struct redis_key *k)
 {
-	out[0] = 0;
-	out[1] = REDIS_WATCHED;
-	memcpy(out + 2, name, len);
-	return 2 + len;
+	struct watched_key key = { .prefix = { 0, REDIS_WATCHED } };
+
+	pbft_hash(&key.name, &(struct pbft_iov){ k->name, k->len }, 1);
+	return key;
 }
 
 static int load(struct redis *r, const struct redis_key *k, struct watched *w)
 {
-	u8 key[2 + REDIS_NAME_MAX];
+	const struct watched_key key = key_of(k);
 
-	return redis_get_struct(r, key, watched_key(k->name, k->len, key), w, sizeof(*w));
+	return redis_get_struct(r, (const u8 *)&key, sizeof(key), w, sizeof(*w));
 }
 
 static int load_all(struct redis *r, struct watches *all)
@@ -53,16 +59,19 @@ static int save_all(struct redis *r, struct watches *all, s64 change)
 /* Delete the record of the key that has this @turn. */
 static int drop(struct redis *r, u64 turn)
 {
-	u8 place[REDIS_ID_KEY], key[2 + REDIS_NAME_MAX];
+	struct watched_key key = { .prefix = { 0, REDIS_WATCHED } };
+	u8 place[REDIS_ID_KEY];
 	struct watches all;
 	MDB_val name;
 	int err;
 
 	redis_id_key(place, REDIS_WATCH_TURN, turn);
 	err = redis_get(r, place, sizeof(place), &name);
-	if (err == -ENOENT || (!err && name.mv_size > REDIS_NAME_MAX))
+	if (err == -ENOENT || (!err && name.mv_size != sizeof(key.name)))
 		return redis_damaged(r);
-	return err ?: redis_delete(r, key, watched_key(name.mv_data, name.mv_size, key)) ?:
+	if (!err)
+		memcpy(&key.name, name.mv_data, sizeof(key.name));
+	return err ?: redis_delete(r, (const u8 *)&key, sizeof(key)) ?:
 	       redis_delete(r, place, sizeof(place)) ?: load_all(r, &all) ?: save_all(r, &all, -1);
 }
 
@@ -77,15 +86,21 @@ static int drop_oldest(struct redis *r)
 
 int redis_touch(struct redis *r, const struct redis_key *k)
 {
+	struct watches all = { 0 };
 	struct watched w;
+	const int err = r->exact ? load_all(r, &all) : 0;
 
-	return !r->exact ? 0 : load(r, k, &w) ?: w.number ? drop(r, le64_to_cpu(w.turn)) : 0;
+	/* Spare the digest while nothing is watched. */
+	if (err || !all.count)
+		return err;
+	return load(r, k, &w) ?: w.number ? drop(r, le64_to_cpu(w.turn)) : 0;
 }
 
 /* Give @k a record, or move the one that it has to the end of the queue. */
 static int watch(struct redis *r, const struct redis_key *k)
 {
-	u8 place[REDIS_ID_KEY], key[2 + REDIS_NAME_MAX];
+	const struct watched_key key = key_of(k);
+	u8 place[REDIS_ID_KEY];
 	struct watches all;
 	struct watched w;
 	const int ret = load(r, k, &w) ?: redis_touch(r, k) ?: load_all(r, &all);
@@ -97,8 +112,8 @@ static int watch(struct redis *r, const struct redis_key *k)
 		w = (struct watched){ .number = all.last, .time = cpu_to_le64(r->op->time) };
 	w.turn = all.last;
 	redis_id_key(place, REDIS_WATCH_TURN, le64_to_cpu(w.turn));
-	return redis_put_anyway(r, place, sizeof(place), k->name, k->len) ?:
-	       redis_put_anyway(r, key, watched_key(k->name, k->len, key), &w, sizeof(w)) ?:
+	return redis_put_anyway(r, place, sizeof(place), &key.name, sizeof(key.name)) ?:
+	       redis_put_anyway(r, (const u8 *)&key, sizeof(key), &w, sizeof(w)) ?:
 	       save_all(r, &all, 1) ?: le64_to_cpu(all.count) > WATCHED_MAX ? drop_oldest(r) : 0;
 }
 
