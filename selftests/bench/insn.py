@@ -14,6 +14,7 @@ compiler than that of insn.txt instructions cannot be compared: that part is ski
 """
 import argparse
 import collections
+import json
 import os
 import re
 import subprocess

@@ -16,7 +16,7 @@ sys.dont_write_bytecode = True
 sys.path[:0] = [str(TOP / "userspace/python"), str(TOP / "selftests/bench")]
 import demo_plot  # noqa: E402
 import machines  # noqa: E402
-from benchlib import kernel, store  # noqa: E402
+from benchlib import demo  # noqa: E402
 from pbft_compare import difference, measure, messages, plot, report, svg  # noqa: E402
 from pbft_compare.bench import Demand, Outcome  # noqa: E402
 from pbft_compare.results import Load, Results, Run  # noqa: E402
@@ -163,10 +163,11 @@ class Figures(unittest.TestCase):
 
     def test_demo_draws_both_of_its_tables(self) -> None:
         counts = [dict.fromkeys(("put", "get"), Mock(path=path)) for path in (50, 200)]
-        row = dict(work="put", clients=8, latency={"median": 0.25}, throughput={"median": 3})
+        guest = Mock(results=lambda name, *_, **__: [
+            {"latency_ns": {"p50": 50 if name == demo.KERNEL else 200}, "throughput": 1}])
         with patch.object(machines, "compare", return_value=counts), \
-                patch.object(store, "by_clock", return_value=[row, row]):
-            for table in machines.summary(True), kernel.demo(True):
+                patch.object(demo, "Guest", return_value=guest):
+            for table in machines.summary(True), demo.summary(True):
                 short, long = (lines(demo_plot.draw(table), kind) for kind in svg.COLOURS)
                 self.assertEqual([(a[1] - a[0]) / (b[1] - b[0]) for a, b in zip(short, long)],
                                  [0.25, 0.25])

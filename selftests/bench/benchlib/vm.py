@@ -11,7 +11,7 @@ import json
 import os
 import subprocess
 
-from .common import B, MAC, QUICK, TOP, Failed, of_latencies, remembered, run, say
+from .common import B, MAC, TOP, Failed, of_latencies, remembered, run, say
 
 VM = os.path.join(TOP, "scripts/vm/vm")
 # As on current servers, SHA-256 and AES have instructions. QEMU before 8.2 lacks those for SHA.
