@@ -167,10 +167,10 @@ class Figures(unittest.TestCase):
             {"latency_ns": {"p50": 50 if name == demo.KERNEL else 200}, "throughput": 1}])
         with patch.object(machines, "compare", return_value=counts), \
                 patch.object(demo, "Guest", return_value=guest):
-            for table in machines.summary(True), demo.summary(True):
+            for table, rows in (machines.summary(True), 2), (demo.summary(True), 4):
                 short, long = (lines(demo_plot.draw(table), kind) for kind in svg.COLOURS)
                 self.assertEqual([(a[1] - a[0]) / (b[1] - b[0]) for a, b in zip(short, long)],
-                                 [0.25, 0.25])
+                                 [0.25] * rows)
 
 
 if __name__ == "__main__":
