@@ -162,8 +162,10 @@ line 2 is not UTF-8|a\t1\nb\ts\0374\0337\n
 line 1 has no value, unlike the later lines|A title\t\na\t1\nb\t2\n
 line 1 looks like the header|Key\tValue\na\t1\n
 line 1 has a value that ends with a blank|{\r}\t1 \n
-line 2 has no line end|a\t1\nb\t2
 END
+printf 'a\t1\nb\tlast' >unended
+kv 100 load unended >out
+check_is "a table may lack its last newline" "$(kv 100 get b)" last
 kv 100 put c '"3"' && kv 100 dump >dump && printf '"d"\t4\n' >>dump
 check "a dump does not vouch for lines that were added to it" exits 2 quotation kv 100 load dump
 

@@ -156,16 +156,10 @@ bool records_rewind(struct records *r)
 
 static bool has_one_reading(const struct records *r, struct doubts *d)
 {
-	if (r->tool->exact || r->pass.exact == r->count)
+	if (r->tool->exact || r->pass.exact == r->count || !doubts_end(d))
 		return true;
-	if (!doubts_end(d) && r->pass.unterminated) {
-		d->why = "has no line end, so the file may be truncated";
-		d->line = r->pass.line;
-	}
-	if (d->why)
-		report_error("%s: line %llu %s" ADVICE, r->in.path, (unsigned long long)d->line,
-			     d->why);
-	return !d->why;
+	report_error("%s: line %llu %s" ADVICE, r->in.path, (unsigned long long)d->line, d->why);
+	return false;
 }
 
 static bool check_all(struct records *r)
