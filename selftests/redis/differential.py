@@ -154,9 +154,8 @@ def main() -> None:
     print(f"# SEED={seed}", flush=True)
     random.seed(seed)
     case, server, *paths = sys.argv[1:]
-    servers = [Redis(server) for _ in range(CLIENTS)]  # type: ignore[no-untyped-call]
-    gateways = [Redis(paths[i % len(paths)])    # type: ignore[no-untyped-call]
-                for i in range(CLIENTS)]
+    servers = [Redis(server) for _ in range(CLIENTS)]
+    gateways = [Redis(paths[i % len(paths)]) for i in range(CLIENTS)]
     for side in servers, gateways:
         side[0]("flushall")
     {"sequential": sequential, "concurrent": concurrent}[case](

@@ -3,12 +3,10 @@
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
 
 from wire import Redis
 
-r: Any = Redis(sys.argv[2])         # type: ignore[no-untyped-call]
-other: Any = Redis(sys.argv[3])     # type: ignore[no-untyped-call]
+r, other = Redis(sys.argv[2]), Redis(sys.argv[3])
 
 
 def keys() -> None:
