@@ -6,6 +6,8 @@ B ?= build
 # make has a built-in default for CC, which `?=` would not override.
 ifeq ($(origin CC),default)
 CC := gcc
+# The programs need this release of GCC. The module is built by its kernel's compiler.
+gcc-release := 16
 endif
 # The kernel the module is built for, and that the test machines boot.
 KVER ?= $(shell scripts/vm/kernel-version 2>/dev/null || uname -r)
@@ -18,7 +20,7 @@ WARN := -Wall -Wextra -Wshadow -Wmissing-prototypes -Wstrict-prototypes \
 OPT ?= -O2 -g
 libnl-cflags := $(shell pkg-config --cflags libnl-genl-3.0 2>/dev/null || \
 	echo -I/usr/include/libnl3)
-CFLAGS_ALL = -std=gnu11 $(OPT) $(WARN) -D_GNU_SOURCE -fno-strict-aliasing \
+CFLAGS_ALL = -std=gnu23 $(OPT) $(WARN) -D_GNU_SOURCE -fno-strict-aliasing \
 	-Iuserspace/include -Iuapi -Ikmod -Iuserspace $(libnl-cflags) $(CFLAGS)
 
 PREFIX ?= /usr/local
@@ -152,8 +154,12 @@ recipe := $(strip $(OPT) / $(CFLAGS) / $(LDFLAGS) / $(shell { $(CC) --version; \
 	cat Makefile userspace/*/build.mk selftests/*/build.mk; } 2>&1 | sha256sum))
 recorded := $(or $(file <$(B)/recipe),$(recipe))
 other-recipe := $(subst $(recipe),,$(recorded))
+check-gcc = $(if $(gcc-release),v=$$(gcc -dumpversion) && [ "$${v%%.*}" -ge $(gcc-release) ] || { \
+	echo "kpbft needs GCC $(gcc-release) or later; gcc is release $$v. CC can name another compiler for C23." >&2; \
+	exit 1; })
 $(B)/recipe strict: export RECIPE = $(recipe)
 $(B)/recipe:
+	@$(check-gcc)
 	@mkdir -p $(@D) && printf '%s\n' "$$RECIPE" >$@
 
 # $(call compile,FLAGS) compiles an object. The file "lenient" lists those that the tests must compile
@@ -170,6 +176,7 @@ $(B)/obj/%.o: %.c | $(B)/recipe
 .PHONY: strict
 ## strict: delete the objects that were compiled with a warning, or with other flags
 strict:
+	@$(check-gcc)
 	@mkdir -p $(B) && touch $(B)/lenient && xargs rm -f <$(B)/lenient && rm $(B)/lenient
 	@$(if $(other-recipe),rm -rf $(addprefix $(B)/,obj pic fuzz/obj sanitize))
 	@printf '%s\n' "$$RECIPE" >$(B)/recipe

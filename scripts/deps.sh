@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # deps.sh [--versions] [GROUP...]: install the Debian packages this project needs.
 #
-#   build   compiler and libraries for the userspace programs
+#   build   libraries for the userspace programs, which also need GCC 16
 #   kmod    kernel headers for the module
 #   vm      QEMU, a kernel image and what goes into a test VM
 #   kernels the source and tools to build debug kernels; see kernels/build.sh
@@ -55,7 +55,7 @@ image='buildah binutils'
 containers="$build $image bubblewrap dnsmasq-base etcd-server etcd-client iproute2 util-linux mount
 	openssl curl python3 git skopeo docker-registry nftables"
 torture="$build python3 python3-etcd3 iproute2 util-linux mount git"
-arm64='gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-system-arm mmdebstrap'
+arm64='clang-22 gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-system-arm mmdebstrap'
 docs='python3-sphinx python3-myst-parser mandoc'
 bench='valgrind gnuplot-nox python3'
 peers='etcd-server nghttp2-client busybox-static'
@@ -88,7 +88,7 @@ for group; do
 	vm) wanted="$wanted $vm $kmod" kernel=yes ;;
 	kernels) wanted="$wanted $kernels" ;;
 	static) wanted="$wanted $static $kmod" ;;
-	fuzz) wanted="$wanted clang llvm libclang-rt-dev python3 xz-utils" ;;
+	fuzz) wanted="$wanted clang-22 llvm-22 libclang-rt-22-dev python3 xz-utils" ;;
 	model) wanted="$wanted spin gcc libc6-dev" ;;
 	redis) wanted="$wanted tcl dpkg-dev" ;;
 	alerts) wanted="$wanted prometheus" ;;

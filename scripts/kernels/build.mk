@@ -8,6 +8,8 @@ debug-version = $(shell scripts/kernels/build.sh --version $(FLAVOUR))
 # Request UBSAN and KCOV for our modules explicitly. User Mode Linux does not apply UBSAN by
 # default, and none of these kernels applies KCOV, which guides the netlink fuzzer.
 instrumented := UBSAN_SANITIZE=y KCOV_INSTRUMENT=y
+# build.sh has built the kernel with this compiler.
+instrumented += CC=/usr/bin/gcc
 
 .PHONY: debug-kernel debug-modules debug-build check-debug
 

@@ -65,6 +65,8 @@ tarball=/usr/src/linux-source-$series.tar.xz
 [ -r "$tarball" ] || die "no $tarball: install linux-source-$series"
 package=$(dpkg-query -W -f '${Version}' "linux-source-$series")
 source=$trees/source-$package
+# A kernel series is not written for later compilers, so take that of the same Debian release.
+cc=/usr/bin/gcc
 
 # Apply KASAN and KCSAN only to the network code, which handles pbft.ko's sockets and packets, and
 # to the modules built against this tree, because the rest of the kernel is not under test. The
@@ -82,7 +84,7 @@ patches()
 recipe()
 {
 	echo "$package $flavour $checked"
-	gcc --version | head -n 1
+	$cc --version | head -n 1
 	for f in $fragments; do
 		cat "$here/$f.config"
 	done
@@ -122,7 +124,7 @@ prepare_source()
 
 kmake()
 {
-	make -C "$source" O="$tree" ARCH=$arch "$@"
+	make -C "$source" O="$tree" ARCH=$arch CC=$cc HOSTCC=$cc "$@"
 }
 
 configure()

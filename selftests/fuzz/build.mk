@@ -2,7 +2,7 @@
 # Fuzz targets: `make fuzz`. They have their own objects, because the code under test is also
 # compiled with the fuzzer's and the sanitizers' instrumentation.
 
-FUZZ_CC ?= clang
+FUZZ_CC ?= clang-22
 FUZZ_TIME ?= 60
 FUZZ_JOBS ?= $(shell nproc)
 FUZZ_B := $(B)/fuzz
@@ -60,7 +60,7 @@ $(FUZZ_B)/obj/%.o: %.c
 	$(FUZZ_CC) $(FUZZ_CFLAGS) $($*-cflags) $($(FUZZ_B)/$*-cflags) -MMD -MP -MT $@ -c -o $@ $<
 
 .PHONY: fuzz-build fuzz prove
-## fuzz-build: build the fuzzers (needs clang and libclang-rt-14-dev)
+## fuzz-build: build the fuzzers (needs clang-22 and its run-time library)
 fuzz-build: $(fuzz-progs:%=$(FUZZ_B)/bin/fuzz-%)
 
 ## fuzz: run each fuzzer for FUZZ_TIME seconds

@@ -61,7 +61,9 @@ provide_kernel()
 build()
 {
 	libraries=$root/usr/lib/aarch64-linux-gnu
-	make -s -j"$(nproc)" B="$B/arm64" WERROR=1 CC="${cross}gcc --sysroot=$root" \
+	# Debian's cross compiler can build the module, but is too old for the programs.
+	make -s -j"$(nproc)" B="$B/arm64" WERROR=1 CC="clang-22 --target=${cross%-} --sysroot=$root" \
+		CFLAGS="-Wno-gnu-variable-sized-type-not-at-end -Wno-missing-field-initializers" \
 		AR="${cross}ar" OBJCOPY="${cross}objcopy" libnl-cflags="-I$root/usr/include/libnl3" \
 		LDFLAGS="-L$libraries -Wl,-rpath-link,$libraries:$root/lib/aarch64-linux-gnu" \
 		installed kselftest-programs &&

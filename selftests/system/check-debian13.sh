@@ -6,7 +6,7 @@
 # the sources into it. There it runs deps.sh, builds everything, which must give no warning, runs
 # the kselftests TEST... on the newest kernels of trixie-backports, with and without PREEMPT_RT, and
 # runs `make demo` and `make deb`. A second run reuses the system and its build directory. Needs
-# root, for chroot. Prints TAP.
+# root, for chroot. The programs are built by Debian 13's own GCC, which has C23. Prints TAP.
 #
 # The steps are deps, build, kernel, demo and deb. STEPS selects some of them, as in STEPS="build
 # kernel".
@@ -28,7 +28,7 @@ inside()
 		mount --rbind /dev "$1/dev"
 		mount --rbind /proc "$1/proc"
 		mount --rbind /sys "$1/sys"
-		exec env -i PATH=/usr/sbin:/usr/bin HOME=/root DEBIAN_FRONTEND=noninteractive \
+		exec env -i PATH=/usr/sbin:/usr/bin HOME=/root CC=gcc-14 DEBIAN_FRONTEND=noninteractive \
 			${http_proxy:+"http_proxy=$http_proxy"} ${ACCEL:+"ACCEL=$ACCEL"} \
 			chroot "$1" sh -ec "cd /src; $2"' sh "$root" "$1"
 }

@@ -61,7 +61,7 @@ _Static_assert(sizeof(union relay_quotas) == (3 + 2 * PBFT_N_MAX) * sizeof(u64),
 /* ---- reading and writing the request table -------------------------------- */
 
 /* Return the request id in @slot. The ids of a row that was never written are all zero. */
-static const void *id_at(struct pbft_open_table *table, u32 slot)
+const void *pbft_relayed_id(struct pbft_open_table *table, u32 slot)
 {
 	struct pbft_relayed_table *b = container_of(table, struct pbft_relayed_table, table);
 	static const u8 none[ROW * PBFT_DIGEST_LEN];
@@ -83,7 +83,7 @@ static int put_id(struct pbft_relayed_table *b, u32 slot, const struct pbft_dige
 {
 	struct pbft_digest row[ROW];
 
-	memcpy(row, id_at(&b->table, slot - slot % ROW), sizeof(row));
+	memcpy(row, pbft_relayed_id(&b->table, slot - slot % ROW), sizeof(row));
 	row[slot % ROW] = *id;
 	return b->err ?: pbft_state_put(b->st, IDS, slot / ROW, PBFT_ST_OK, row, sizeof(row));
 }
@@ -95,7 +95,7 @@ int pbft_relayed_table(struct pbft_store *st, struct pbft_relayed_table *b)
 						ARRAY_SIZE(f.number));
 
 	*b = (struct pbft_relayed_table){
-		.table = { &pbft_open_rule, st->opts.cluster, f.is, id_at },
+		.table = { &pbft_open_rule, st->opts.cluster, f.is, pbft_relayed_id },
 		.seq = f.seq, .time = f.time, .before = f.before, .st = st,
 	};
 	return err;

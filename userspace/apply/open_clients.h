@@ -34,6 +34,7 @@ int pbft_relayed_table(struct pbft_store *st, struct pbft_relayed_table *b);
  * stored quotas may date from an earlier epoch.
  */
 int pbft_apply_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a);
+const void *pbft_relayed_id(struct pbft_open_table *table, u32 slot);	/* its table.id_at() */
 int pbft_relayed_result(struct pbft_store *st, u32 slot, struct pbft_result *res);
 
 /*

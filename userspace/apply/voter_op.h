@@ -9,7 +9,7 @@
 #include "service.h"
 
 struct pbft_voter_op {
-	char magic[8];		/* the kind of vote */
+	char magic[8] __nonstring;	/* the kind of vote */
 	__le64 value;
 } __packed;
 

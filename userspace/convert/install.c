@@ -25,7 +25,7 @@
 
 /* The contents of PBFT_CONVERTING_FILE. */
 struct mark {
-	char magic[8];
+	char magic[8] __nonstring;
 	__le64 seq, time;
 	struct pbft_digest chain, root;
 	struct pbft_digest journal_end;

@@ -22,7 +22,7 @@
  * returning the same bytes.
  */
 struct pbft_attest_op {
-	char magic[8];		/* always PBFT_MEMBERS_MAGIC */
+	char magic[8] __nonstring;	/* always PBFT_MEMBERS_MAGIC */
 	u8 code;		/* always PBFT_MEMBERS_ATTEST */
 	__le64 seq;
 	u8 id[PBFT_DIGEST_LEN];

@@ -20,7 +20,7 @@
 #define PBFT_SNAP_VALUE_MAX	(4u << 20)
 
 struct pbft_snap_header {
-	char magic[8];
+	char magic[8] __nonstring;
 	__le32 version;
 	__le32 epoch;
 	__le64 cluster;

@@ -10,7 +10,7 @@
 #define PBFT_FORMAT_OF(version)	((version) + 2)
 
 struct pbft_id_rec {
-	char magic[8];
+	char magic[8] __nonstring;
 	__le32 version;
 	__le32 epoch;
 	__le64 cluster;

@@ -12,7 +12,7 @@
 #define LABEL_LEN 4
 
 struct label {
-	u8 s[LABEL_LEN];
+	u8 s[LABEL_LEN] __nonstring;
 };
 
 static const struct label label_request = { "preq" };

@@ -19,7 +19,7 @@
 #define PBFT_PACKED_MAX		PBFT_CLIENT_WINDOW	/* max. operations in one packed request */
 
 struct pbft_packed {
-	char magic[8];		/* PBFT_PACKED_MAGIC */
+	char magic[8] __nonstring;	/* PBFT_PACKED_MAGIC */
 	/*
 	 * The slot that the first packed operation occupies in the client's window of outstanding
 	 * operations. It is 0 in a READ.
@@ -62,7 +62,7 @@ struct pbft_packed_result {
  * with several operations (PBFT_PACKED_DEFERRED).
  */
 struct pbft_deferred_op {
-	char magic[8];		/* PBFT_DEFERRED_MAGIC */
+	char magic[8] __nonstring;	/* PBFT_DEFERRED_MAGIC */
 	u8 index;		/* the operation's index in the client's window */
 } __packed;
 

@@ -106,7 +106,7 @@ static void test_in_use(int fd)
 
 static void test_contents(int fd)
 {
-	static const char text[8] = "precious";
+	static const char text[8] __nonstring = "precious";
 
 	/* The default window needs a journal of 227 MB, so this is just too small. */
 	if (ftruncate(fd, 226 << 20))

@@ -4,7 +4,6 @@
 #define PBFT_SHIM_LINUX_TYPES_H
 
 #include_next <linux/types.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -23,6 +22,9 @@ typedef int64_t s64;
 #endif
 #ifndef __aligned
 #define __aligned(x) __attribute__((aligned(x)))
+#endif
+#ifndef __nonstring
+#define __nonstring __attribute__((nonstring))
 #endif
 #ifndef __force
 #define __force

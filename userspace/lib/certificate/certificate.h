@@ -69,7 +69,7 @@ enum pbft_cert_kind {
 
 /* The id of a certificate. It is also the request by which a certificate is fetched. */
 struct pbft_cert_id {
-	char magic[8];
+	char magic[8] __nonstring;
 	__le64 cluster;
 	__le32 epoch;
 	__le16 kind;

@@ -84,7 +84,7 @@ struct pbft_members {
  * result it is 0 for success and 1 for a refusal.
  */
 struct pbft_members_op {
-	char magic[8];
+	char magic[8] __nonstring;
 	u8 code;
 	u8 body[PBFT_OP_MAX - 9];
 };

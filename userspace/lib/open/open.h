@@ -25,7 +25,7 @@
 #define PBFT_OPEN_EMPTY	8
 
 struct pbft_open_request {
-	char magic[PBFT_OPEN_EMPTY];
+	char magic[PBFT_OPEN_EMPTY] __nonstring;
 	/* The proof of work: @stamp identifies the challenge, and @nonce solves it. */
 	__le64 stamp, nonce;
 	/* The request's id is the digest of this field and all that follow. */
@@ -154,7 +154,7 @@ int pbft_open_admit(struct pbft_open_table *b, const struct pbft_open_request *r
  * votes to refill the quotas of all voters.
  */
 struct pbft_open_refill_vote {
-	char magic[PBFT_OPEN_EMPTY];
+	char magic[PBFT_OPEN_EMPTY] __nonstring;
 	__le64 refill;		/* which refill of the quotas this vote is for, from 0 */
 } __packed;
 

@@ -13,7 +13,7 @@
 
 /* A client's query about one request. If @request_len is not 0, the request itself follows. */
 struct pbft_open_query {
-	char magic[8];
+	char magic[8] __nonstring;
 	__le64 cluster;
 	__le32 epoch;
 	__le16 voter;

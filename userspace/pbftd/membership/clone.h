@@ -16,7 +16,7 @@
 #define PBFT_GREETING_MAGIC	"pbftself"
 
 struct pbft_greeting {
-	char magic[8];
+	char magic[8] __nonstring;
 	__le64 run;		/* a random number that identifies the sender's process */
 	__le64 clock;		/* the sender's wall clock, so that a replay is recognized */
 	char who[128];		/* the sender's process id and host name, for the log */

@@ -44,7 +44,7 @@ static int copy_slot(struct pbft_frontend_state *h, struct pbft_relayed_table *b
 	p->result = memcpy(bytes, res.data, res.len);
 	p->len = res.len;
 	p->status = res.status;
-	memcpy(&p->id, b->table.id_at(&b->table, slot), sizeof(p->id));
+	memcpy(&p->id, pbft_relayed_id(&b->table, slot), sizeof(p->id));
 	return b->err;
 }
 
