@@ -94,7 +94,7 @@ _pbft_meant()
 	SERVICE) printf '%s\n' mvcc kv redis ;;
 	MODE) printf '%s\n' sync async none ;;
 	W) printf '%s\n' put get mix ;;
-	A | ID*)
+	ID*)
 		case "${1##*/} ${2-}" in
 		*genconf) ;;
 		pbftctl* | pbftd*) _pbft_nodes Replica "$@" ;;

@@ -100,7 +100,7 @@ exits 2 'PBFT_CLUSTER names none.conf: No such file' "$kv" get fruit
 ok $? "a PBFT_CLUSTER that names a missing file is an error, with no fallback"
 unset PBFT_CLUSTER
 
-exits 2 'go together' "$bench" --keys keys && exits 2 'go together' "$bench" --clients 100
+exits 2 'go together' "$bench" --keys keys && exits 2 'needs --keys' "$bench" --clients 100-103
 ok $? "pbft-bench: --keys needs --clients"
 exits 2 either "$bench" --keys keys --clients 100 -k keys/client-100.key
 ok $? "pbft-bench: --keys and -k exclude each other"

@@ -78,7 +78,7 @@ for shell in bash zsh; do
 	check "$shell: completes client ids for pbft-kv" \
 		gives '100 101 102 103' pbft-kv -c cluster.conf -i ''
 	check "$shell: completes client ids for pbft-bench" \
-		gives '100 101 102 103' pbft-bench -c cluster.conf --clients ''
+		gives '100 101 102 103' pbft-bench -c cluster.conf -i ''
 	check "$shell: offers no client ids without a cluster file" gives '' pbft-kv -i ''
 	PBFT_CLUSTER=cluster.conf
 	check "$shell: completes client ids from the file in PBFT_CLUSTER" \

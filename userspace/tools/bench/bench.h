@@ -33,9 +33,10 @@ enum exit_code {
 struct config {
 	struct login login;
 	const char *json, *history;
-	/* The directory of the clients' keys. If NULL, there is the single client of @login. */
+	/* The directory of the clients' keys. If NULL, all clients share the key of @login. */
 	const char *keys;
-	u64 ids[2];		/* with @keys: the first and the last client id */
+	u32 clients;
+	u32 first_id;		/* with @keys */
 	u32 depth;		/* operations outstanding for each client */
 	enum workload workload;
 	const char *workload_name;
@@ -76,6 +77,7 @@ struct bench_client {
 	struct pbft_client *client;
 	struct pbft_mvcc *mvcc;	/* with --mvcc */
 	u32 id;
+	u32 label;		/* in values and the history; unique also if clients share @id */
 	u32 busy;
 	u64 rng;
 	u64 number;

@@ -20,8 +20,9 @@ static void raise_file_limit(u32 clients)
 	setrlimit(RLIMIT_NOFILE, &rl);
 }
 
-static bool open_client(struct bench *b, struct bench_client *c, u32 id)
+static bool open_client(struct bench *b, struct bench_client *c, u32 index)
 {
+	const u32 id = b->cfg.first_id + index;
 	struct login l = b->cfg.login;
 	char path[4096];
 
@@ -42,6 +43,12 @@ static bool open_client(struct bench *b, struct bench_client *c, u32 id)
 		return false;
 	}
 	c->id = l.id;
+	c->label = b->cfg.keys ? id : l.id + index;
+	if (!b->cfg.keys && b->count > 1 && !pbft_cluster_is_shareable(b->cluster, l.id)) {
+		report_error("the key of client %u cannot be shared: use a client with a lower id, or --keys",
+			     l.id);
+		return false;
+	}
 	if (b->cfg.mvcc && pbft_mvcc_open(&c->mvcc, c->client)) {
 		report_error("cannot set up a client: out of memory");
 		return false;
@@ -67,7 +74,7 @@ static bool open_clients(struct bench *b)
 {
 	u32 i;
 
-	b->count = b->cfg.ids[1] - b->cfg.ids[0] + 1;
+	b->count = b->cfg.clients;
 	b->clients = calloc(b->count, sizeof(*b->clients));
 	if (!b->clients) {
 		report_error("out of memory for %u clients", b->count);
@@ -78,7 +85,7 @@ static bool open_clients(struct bench *b)
 	if (!b->transport)
 		raise_file_limit(b->count);
 	for (i = 0; i < b->count; i++)
-		if (!open_client(b, &b->clients[i], b->cfg.ids[0] + i))
+		if (!open_client(b, &b->clients[i], i))
 			return false;
 	return true;
 }

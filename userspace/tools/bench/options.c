@@ -3,16 +3,18 @@
 #include <stdlib.h>
 
 #include "bench.h"
+#include "core/base/subclient.h"
 
 static const char help[] =
-"usage: pbft-bench [-c FILE] --keys DIR --clients FIRST[-LAST] [OPTION...]\n"
-"       pbft-bench [-c FILE] [-k FILE] [-i ID] [OPTION...]\n"
+"usage: pbft-bench [-c FILE] [-k FILE] [-i ID] [--clients N] [OPTION...]\n"
+"       pbft-bench [-c FILE] --keys DIR --clients FIRST[-LAST] [OPTION...]\n"
 "\n"
 "  -c, --cluster FILE      the cluster file; default: $PBFT_CLUSTER, else\n"
 "                          " PBFT_CONF_DIR "/cluster.conf, else " DEFAULT_DIRECTORY "/cluster.conf\n"
-"      --keys DIR          read the private keys from DIR/client-ID.key\n"
-"      --clients A[-B]     range of client ids; all must be in the cluster file\n"
-"  -k, --key FILE          run one client with this private key; default: $PBFT_KEY,\n"
+"      --clients N         run N clients that share one key, 1 to 128; default 1\n"
+"      --keys DIR          give each client its own key, DIR/client-ID.key; --clients\n"
+"                          is then FIRST[-LAST], a range of ids in the cluster file\n"
+"  -k, --key FILE          the clients' private key; default: $PBFT_KEY,\n"
 "                          else client.key beside the cluster file, or in " PBFT_CONF_DIR "\n"
 "  -i, --id ID             the client id; default: the id that matches the key\n"
 "  -w, --workload W        A/B: requests of A and replies of B bytes (default 0/0);\n"
@@ -30,7 +32,7 @@ static const char help[] =
 "      --value-size N      size of each value in bytes; default 100\n"
 "      --read-percent N    percentage of reads in the mix workload; default 50\n"
 "  -t, --timeout S         timeout for each operation; default 60\n"
-"      --one-socket        share one socket among all clients\n"
+"      --one-socket        with --keys: share one socket among all clients\n"
 "      --no-offload        with --one-socket: disable UDP GSO and GRO\n"
 "  -I, --interval S        print the throughput at this interval\n"
 "  -j, --json FILE         write the results to FILE as JSON (- for standard output),\n"
@@ -78,7 +80,34 @@ static const char *parse_workload(void *config, const char *text)
 	return NULL;
 }
 
-static void check_config(const struct config *cfg, bool has_clients)
+/* With --keys, @text is a range of ids. Otherwise it is the number of clients that share a key. */
+static void read_clients(struct config *cfg, const char *text)
+{
+	const char *expected;
+	u64 ids[2], count;
+
+	if (!cfg->keys) {
+		if (parse_value(&count, text ?: "1", NUMBER(1, PBFT_KEY_USERS)))
+			bad_usage("--clients %s: not a number from 1 to %u, which is how many clients can share a key; a range of ids needs --keys DIR",
+				  text, PBFT_KEY_USERS);
+		if (count > 1 && cfg->one_socket)
+			bad_usage("--one-socket needs --keys: clients that share a key cannot share a socket");
+		cfg->clients = count;
+		return;
+	}
+	if (!text)
+		bad_usage("--keys and --clients go together: give both the directory of the keys and the client ids");
+	expected = parse_client_ids(ids, text);
+	if (expected)
+		bad_usage("--clients %s: not %s", text, expected);
+	if (ids[0] < PBFT_FIRST_CLIENT_ID)
+		bad_usage("--clients: the lowest client id is %u; without --keys, this option is the number of clients",
+			  PBFT_FIRST_CLIENT_ID);
+	cfg->first_id = ids[0];
+	cfg->clients = ids[1] - ids[0] + 1;
+}
+
+static void check_config(const struct config *cfg)
 {
 	if (cfg->history && cfg->workload == LOAD_ECHO)
 		bad_usage("--history needs the workload put, get or mix");
@@ -92,22 +121,18 @@ static void check_config(const struct config *cfg, bool has_clients)
 		bad_usage("--interval must be at least a millisecond");
 	if (cfg->no_offload && !cfg->one_socket)
 		bad_usage("--no-offload needs --one-socket: it applies only to a shared socket");
-	if (!!cfg->keys != has_clients)
-		bad_usage("--keys and --clients go together: give both the directory of the keys and the client ids");
-	if (cfg->keys && cfg->ids[0] < PBFT_FIRST_CLIENT_ID)
-		bad_usage("--clients: the lowest client id is %u", PBFT_FIRST_CLIENT_ID);
 	if (cfg->keys && (cfg->login.key_file || cfg->login.id || cfg->login.name))
-		bad_usage("give either --keys and --clients for several clients, or -k and -i for one client");
+		bad_usage("give either --keys for clients with their own keys, or -k and -i for clients that share one");
 }
 
 void read_config(int argc, char **argv, struct config *cfg)
 {
 	const struct range duration = SECONDS(0, 1000000 * NSEC_PER_SEC);
-	bool has_clients = false;
+	const char *clients = NULL;
 	const struct opt opts[] = {
 		LOGIN_OPTIONS(&cfg->login),
 		{ "keys", .value = &cfg->keys },
-		{ "clients", .parse = parse_client_ids, .to = cfg->ids, .given = &has_clients },
+		{ "clients", .value = &clients },
 		{ "workload", 'w', .parse = parse_workload, .to = cfg },
 		{ "logged", .flag = &cfg->logged },
 		{ "mvcc", .flag = &cfg->mvcc },
@@ -140,5 +165,6 @@ void read_config(int argc, char **argv, struct config *cfg)
 		.read_percent = 50,
 	};
 	read_options(&cl, argc, argv, 0);
-	check_config(cfg, has_clients);
+	read_clients(cfg, clients);
+	check_config(cfg);
 }

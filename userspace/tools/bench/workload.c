@@ -28,7 +28,7 @@ static int key_text(u32 key, char text[TAG_MAX])
 
 static int tag_text(const struct bench_op *op, char text[TAG_MAX])
 {
-	return snprintf(text, TAG_MAX, "%u.%llx.%llu", op->client->id,
+	return snprintf(text, TAG_MAX, "%u.%llx.%llu", op->client->label,
 			(unsigned long long)op->client->bench->run,
 			(unsigned long long)op->number);
 }
@@ -180,7 +180,7 @@ void history_add(struct bench *b, const struct bench_op *op, u64 now, int err, c
 		tag_text(op, tag);
 	if (!err)
 		snprintf(returned, sizeof(returned), "%llu", (unsigned long long)now);
-	if (fprintf(b->history, "%u %llu %s %s %s %s %s\n", op->client->id,
+	if (fprintf(b->history, "%u %llu %s %s %s %s %s\n", op->client->label,
 		    (unsigned long long)op->invoked, returned,
 		    op->read ? "get" : "put", key, tag, result ?: "malformed") < 0 && !b->history_lost)
 		b->history_lost = errno;
