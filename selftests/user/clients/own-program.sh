@@ -84,7 +84,7 @@ private_headers()
 		cat "$USER_TEST/${B:-build}/obj/userspace/$1/${source%.c}.d" 2>&1
 	done | grep -oE 'userspace/lib[^ ]*|kmod/core|^cat:' |
 		grep -vE -e 'lib/(cli/|ops/redis_)' \
-			-e 'lib/util/(buf|clock|escape|hex|http_page|huge_pages|number|stream_server|text)'
+			-e 'lib/util/(buf|clock|default_paths|escape|hex|http_page|huge_pages|number|stream_server|text)'
 }
 for tool in tools/kv tools/bench gateway/etcd gateway/redis; do
 	check "pbft-${tool#*/} includes no private header of the library" [ -z "$(private_headers $tool)" ]

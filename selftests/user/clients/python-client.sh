@@ -130,12 +130,20 @@ def files():
     fails(bad, "cluster.conf", pbft.Client, key="cluster.conf")
     fails(bad, "the same as this private key", pbft.Client, "shown.conf", "keys/client-101.key")
     os.environ["PBFT_CLUSTER"] = "gone.conf"
-    fails(bad, "PBFT_CLUSTER names gone.conf, which does not exist", pbft.Client)
+    fails(bad, "PBFT_CLUSTER names gone.conf: No such file", pbft.Client)
     os.environ.update(PBFT_CLUSTER="", PBFT_KEY="")
     if not os.path.exists("/etc/pbft"):
         fails(bad, "PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does not", pbft.Client)
         fails(bad, "PBFT_KEY is not set, and /etc/pbft/client.key does not", pbft.Client,
               "cluster.conf")
+        os.mkdir("cluster")
+        os.link("cluster.conf", "cluster/cluster.conf")
+        os.link("keys/client-102.key", "cluster/client.key")
+        with pbft.Client() as client:
+            assert client.id == 102
+        if os.geteuid() == 0 and os.system("chown 1 cluster 2>/dev/null") == 0:
+            fails(bad, "cluster/cluster.conf belongs to another user", pbft.Client)
+        os.rename("cluster", "found")
 
 
 def threads():

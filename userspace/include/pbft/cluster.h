@@ -16,6 +16,12 @@ extern "C" {
 
 struct pbft_cluster;
 
+/*
+ * Find the cluster file as the tools do without -c, and write its name to the @size bytes at @path.
+ * Return 0, or -ENOENT or -ENAMETOOLONG with an error message in @err, which may be NULL.
+ */
+int pbft_cluster_find(char *path, size_t size, char *err, size_t errlen);
+
 /**
  * pbft_cluster_open() - read a cluster file
  * @cluster: set when 0 is returned; pbft_cluster_close() frees it

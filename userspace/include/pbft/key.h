@@ -18,6 +18,8 @@ int pbft_key_generate(uint8_t private_key[32]);
 /* Derive the public key of @private_key. Return 0 or -errno. */
 int pbft_key_public(uint8_t public_key[32], const uint8_t private_key[32]);
 
+/* Like pbft_cluster_find(), for the private key that goes with @cluster_file, which may be NULL. */
+int pbft_key_find(const char *cluster_file, char *path, size_t size, char *err, size_t errlen);
 /*
  * Read a private key file: one line of base64, with optional '#' comments. A file that is marked as
  * a public key is refused. Unless @lax is set, a regular file is also refused if its group may do

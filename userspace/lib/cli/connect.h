@@ -6,7 +6,7 @@
 #include <pbft/client.h>
 #include <pbft/key.h>
 
-#include "default_paths.h"
+#include "lib/util/default_paths.h"
 #include "options.h"
 
 struct login {

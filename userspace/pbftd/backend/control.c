@@ -15,7 +15,7 @@
 #include "lib/config/setting.h"
 #include "lib/netlink/control_socket.h"
 #include "lib/netlink/priv.h"
-#include "lib/cli/default_paths.h"
+#include "lib/util/default_paths.h"
 #include "lib/util/stream_server.h"
 
 /* Fits a configuration with the maximum number of clients. */

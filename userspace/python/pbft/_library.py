@@ -24,11 +24,13 @@ class StandingStruct(ctypes.Structure):
 
 _SUBMIT = [c_void_p, c_char_p, c_uint32, c_uint64, DONE, c_void_p]
 _FUNCTIONS = {
+    "pbft_cluster_find": (c_int, [c_char_p, c_size_t, c_char_p, c_size_t]),
     "pbft_cluster_open": (c_int, [POINTER(c_void_p), c_char_p, c_char_p, c_size_t]),
     "pbft_cluster_close": (None, [c_void_p]),
     "pbft_cluster_client_id": (c_int, [c_void_p, c_char_p, POINTER(c_uint32)]),
     "pbft_cluster_is_shareable": (c_int, [c_void_p, c_uint32]),
     "pbft_cluster_hides": (c_int, [c_void_p, c_char_p, c_char_p, c_size_t]),
+    "pbft_key_find": (c_int, [c_char_p, c_char_p, c_size_t, c_char_p, c_size_t]),
     "pbft_key_load": (c_int, [c_char_p, c_bool, c_char_p, c_char_p, c_size_t]),
     "pbft_key_public": (c_int, [c_char_p, c_char_p]),
     "pbft_client_open": (c_int, [POINTER(c_void_p), c_void_p, c_uint32, c_char_p]),

@@ -23,6 +23,7 @@ Path = Union[str, "os.PathLike[str]"]
 Answer = Union[bytes, Error]            # an operation's result, or the exception to raise
 
 _WHY = 512                              # size of the buffer for libpbft's error messages
+_PATH_MAX = 4096
 _LOGGED = 5                             # PBFT_LOGGED: the order is final, and there is no result
 # HOST:PORT or a URL, as other stores' clients take them.
 _ADDRESS = re.compile(r"\w+://.*|[^/]+:\d+|localhost|[\d.]+")
@@ -75,20 +76,14 @@ def refuse_address(cluster: object) -> None:
             "The address of pbft-etcd is for etcd's client libraries")
 
 
-def find(what: str, given: Optional[Path], variable: str, *paths: str) -> str:
-    """Return a file's path: given, else the environment variable, else the first that exists."""
+def find(given: Optional[Path], search: Callable[..., int], *arguments: bytes) -> str:
+    """Return a file's path: given, else the one that this function of libpbft finds."""
     if given is not None:
         return os.fspath(given)
-    named = os.environ.get(variable)
-    if named:
-        if not os.path.exists(named):
-            raise ConfigurationError(f"{variable} names {named}, which does not exist")
-        return named
-    for path in paths:
-        if os.path.lexists(path):
-            return path
-    raise ConfigurationError(f"no {what}: none is given, {variable} is not set, and {paths[-1]} "
-                             "does not exist")
+    path, why = ctypes.create_string_buffer(_PATH_MAX), ctypes.create_string_buffer(_WHY)
+    if search(*arguments, path, _PATH_MAX, why, _WHY):
+        raise ConfigurationError(printable(why.value))
+    return os.fsdecode(path.value)
 
 
 class Session:
@@ -106,10 +101,8 @@ class Session:
         self._lib = library()
         self._done = DONE(self._finished)       # keep a reference; libpbft has only its address
         refuse_address(cluster)
-        cluster = find("cluster file", cluster, "PBFT_CLUSTER", "/etc/pbft/cluster.conf")
-        key = find("private key", key, "PBFT_KEY",
-                   os.path.join(os.path.dirname(os.fsdecode(cluster)), "client.key"),
-                   "/etc/pbft/client.key")
+        cluster = find(cluster, self._lib.pbft_cluster_find)
+        key = find(key, self._lib.pbft_key_find, os.fsencode(cluster))
         why = ctypes.create_string_buffer(_WHY)
         if self._lib.pbft_cluster_open(ctypes.byref(self._cluster), os.fsencode(cluster),
                                        why, _WHY):

@@ -26,8 +26,9 @@ class Client:
     """A client of a cluster, whose methods block.
 
     Without arguments it finds the cluster file and its private key as the tools do: PBFT_CLUSTER
-    and PBFT_KEY name them, else they are /etc/pbft/cluster.conf, and client.key beside the cluster
-    file or in /etc/pbft. An operation times out after `timeout` seconds, or never if that is None.
+    and PBFT_KEY name them, else they are cluster.conf in /etc/pbft or in ./cluster, and client.key
+    beside the cluster file or in /etc/pbft. An operation times out after `timeout` seconds, or
+    never if that is None.
 
     Any number of threads may share it. Up to 128 clients may use one key at a time.
     A signal handler may use it too, or raise an exception, which ends the interrupted call.

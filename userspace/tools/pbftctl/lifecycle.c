@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/cli/default_paths.h"
+#include "lib/util/default_paths.h"
 #include "lib/journal/epoch.h"
 #include "lib/util/file.h"
 #include "tools/pbftctl/common/pbftctl.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/cli/default_paths.h"
+#include "lib/util/default_paths.h"
 #include "lib/cli/machine_names.h"
 #include "lib/config/resolve.h"
 #include "tools/pbftctl/common/pbftctl.h"

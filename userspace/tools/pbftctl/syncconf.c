@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/cli/default_paths.h"
+#include "lib/util/default_paths.h"
 #include "lib/config/resolve.h"
 #include "lib/config/setting.h"
 #include "tools/pbftctl/common/pbftctl.h"

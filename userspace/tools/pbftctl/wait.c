@@ -18,7 +18,7 @@
 #include "lib/util/clock.h"
 #include "lib/netlink/control_socket.h"
 #include "tools/pbftctl/common/pbftctl.h"
-#include "lib/cli/default_paths.h"
+#include "lib/util/default_paths.h"
 
 #define POLL_MS		50
 /* The status polling interval if every awaited condition also triggers a netlink event. */

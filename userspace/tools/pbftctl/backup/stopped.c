@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "database.h"
-#include "lib/cli/default_paths.h"
+#include "lib/util/default_paths.h"
 #include "store/offline.h"
 
 #define BY_HAND	"pbft-convert -c CLUSTERFILE --rescue FILE"

@@ -4,7 +4,7 @@
 #include <glob.h>
 #include <unistd.h>
 
-#include "lib/cli/default_paths.h"
+#include "lib/util/default_paths.h"
 #include "lib/health/activity.h"
 #include "pbftctl.h"
 

@@ -14,7 +14,7 @@
 
 #include "lib/netlink/control_socket.h"
 #include "lib/health/activity.h"
-#include "lib/cli/default_paths.h"
+#include "lib/util/default_paths.h"
 #include "pbftctl.h"
 
 #define SERVICE_SOCKET(name)	PBFT_STATE_DIR "/" name "/db/" PBFT_CONTROL_FILE

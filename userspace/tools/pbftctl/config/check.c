@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "lib/cli/default_paths.h"
+#include "lib/util/default_paths.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 static void warn_heavy_voters(const struct pbft_voters *v)

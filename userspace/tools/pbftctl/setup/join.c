@@ -20,7 +20,7 @@
 #include "lib/crypto/key_file.h"
 #include "lib/certificate/certificate.h"
 #include "lib/certificate/save.h"
-#include "lib/cli/default_paths.h"
+#include "lib/util/default_paths.h"
 #include "lib/util/file.h"
 #include "lib/util/hex.h"
 #include "tools/pbftctl/backup/database.h"

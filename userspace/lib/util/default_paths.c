@@ -83,7 +83,7 @@ const char *pbft_find_cluster(const char *given, const char *option, char *err, 
 const char *pbft_find_client_key(const char *given, const char *cluster_file, const char *option,
 				 char *err, size_t errlen)
 {
-	static char neighbour[PATH_MAX];
+	static __thread char neighbour[PATH_MAX];
 	const char *path;
 
 	if (given || is_set("PBFT_KEY"))

@@ -3,8 +3,8 @@
  * Default paths for files that no option names: first the environment, then PBFT_CONF_DIR, and then
  * the directory that pbftctl init has written.
  */
-#ifndef PBFT_LIB_CLI_DEFAULT_PATHS_H
-#define PBFT_LIB_CLI_DEFAULT_PATHS_H
+#ifndef PBFT_LIB_UTIL_DEFAULT_PATHS_H
+#define PBFT_LIB_UTIL_DEFAULT_PATHS_H
 
 #include <limits.h>
 #include <stddef.h>
@@ -33,4 +33,4 @@ const char *pbft_find_beside(char path[PATH_MAX], const char *file, const char *
 /* @path could not be loaded. If it is a directory or a bundle, add what to do to the message @err. */
 void pbft_advise_on_file(const char *path, char *err, size_t errlen);
 
-#endif /* PBFT_LIB_CLI_DEFAULT_PATHS_H */
+#endif /* PBFT_LIB_UTIL_DEFAULT_PATHS_H */
