@@ -9,35 +9,25 @@
 
 /*
  * The settings that differ from the defaults, which cannot change because existing cluster files
- * rely on them. One is left out if the user sets it, or sets the setting that limits it.
+ * rely on them. One is left out if the user sets it. fit.c has those that limit each other.
  */
 static const struct preset {
-	const char *key, *value, *limit;
+	const char *key, *value;
 } presets[] = {
-	{ "ReadOnly", "yes", NULL },
-	{ "StateFormat", "2", NULL },
-	{ "Encrypt", "yes", NULL },
-	{ "Mac", PBFT_MAC_STANDARD, NULL },
-	{ "BatchBytes", "65536", NULL },
-	{ "InlineMax", "16384", "BatchBytes" },
-	{ "CheckpointInterval", "128", "Window" },
+	{ "ReadOnly", "yes" },
+	{ "StateFormat", "2" },
+	{ "Encrypt", "yes" },
+	{ "Mac", PBFT_MAC_STANDARD },
 };
-
-bool is_set(const struct values *set, const char *key)
-{
-	for (int i = 0; i < set->count; i++)
-		if (!strncasecmp(set->v[i] + strspn(set->v[i], " \t"), key, strlen(key)))
-			return true;
-	return false;
-}
 
 void print_new_settings(FILE *f, const struct values *set)
 {
 	for (int i = 0; i < set->count; i++)
 		fprintf(f, "%s\n", set->v[i]);
 	for (const struct preset *p = presets; p < presets + ARRAY_SIZE(presets); p++)
-		if (!is_set(set, p->key) && !(p->limit && is_set(set, p->limit)))
+		if (!is_set(set, p->key))
 			fprintf(f, "%s = %s\n", p->key, p->value);
+	print_fitting_settings(f, set);
 }
 
 char *new_cluster_text(const struct pbft_cluster *c)
@@ -99,7 +89,7 @@ int parse_new_cluster(const struct command *cmd, struct pbft_cluster *c, const c
 	if (replicas < PBFT_N_MIN_BYZANTINE && !c->cfg.crash_only && strstr(why, "number of replicas"))
 		return failed(cmd, "%s, and is %u: a Byzantine fault needs four machines; with --set FaultModel=crash, three tolerate a crash",
 			      why, replicas);
-	return failed(cmd, "%s%s", why, !strstr(why, "same Endpoint") ? "" :
+	return failed(cmd, "%s%s", why, !strstr(why, "same Endpoint") ? fitting_values(set) :
 		      ": name each machine once, or give replicas on one machine different ports");
 }
 

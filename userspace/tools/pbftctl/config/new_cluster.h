@@ -3,10 +3,8 @@
 #ifndef PBFT_TOOLS_PBFTCTL_CONFIG_NEW_CLUSTER_H
 #define PBFT_TOOLS_PBFTCTL_CONFIG_NEW_CLUSTER_H
 
-#include "tools/pbftctl/common/pbftctl.h"
+#include "fit.h"
 
-/* Does one of the options --set, which are in @set, name the setting @key? */
-bool is_set(const struct values *set, const char *key);
 /* Print the lines of @set for [Cluster], and the settings that a new cluster has otherwise. */
 void print_new_settings(FILE *f, const struct values *set);
 /* Like pbft_cluster_text(), but keep "Encrypt = no", without which a new cluster does not begin. */
