@@ -174,7 +174,7 @@ static void explain(struct first_start *f, u64 awaited, u64 now)
 		      "Run pbftctl join on each such machine. If its daemon runs already, open its port for TCP and UDP in the firewall.");
 	else if (foreign)
 		waits(f, now, foreign, ", where a daemon answers that has not joined this cluster",
-		      "It waits for pbftctl begin, has a bundle of another pbftctl init, or was started without join. " IF_IT_WAITS " with this cluster's bundle. Otherwise keep its files, because they may hold a cluster's data.");
+		      "It waits for pbftctl begin, has the bundle of another machine or of another pbftctl init, or was started without join. " IF_IT_WAITS " with its own bundle of this cluster. Otherwise keep its files, because they may hold a cluster's data.");
 	else if (disputing)
 		waits(f, now, disputing, ", whose list has a nonce that its owner has not signed",
 		      "That machine is faulty, or another one has joined twice. " IF_IT_WAITS " again with its bundle.");

@@ -428,6 +428,9 @@ static int retry_after_pass(struct daemon *d, int rc)
 
 	if (d->o->store.full_at && durable <= d->full_seq)
 		return rc;
+	/* A new database has nothing to return to a journal that does not fit. */
+	if (!durable && !d->backend && !d->store->met_full_disk)
+		return rc;
 	pbft_log(LOG_ERR, "%s; the replica restarts, and returns the database's free pages", d->err);
 	d->o->store.full_at = now_ns();
 	d->full_seq = durable;

@@ -303,7 +303,7 @@ u64 pbft_cluster_next_addresses(const struct pbft_cluster *c, const struct pbft_
 
 /* ---- the local address ------------------------------------------------------------------ */
 
-static bool is_local(const struct pbft_node *node)
+bool pbft_node_is_local(const struct pbft_node *node)
 {
 	struct sockaddr_storage addr;
 	bool local;
@@ -328,7 +328,7 @@ static bool shares_port(const struct pbft_cluster *c, const struct pbft_node *no
 
 		if (id != node->id &&
 		    pbft_address_port(&other->endpoint) == pbft_address_port(&node->endpoint) &&
-		    is_local(other))
+		    pbft_node_is_local(other))
 			return true;
 	}
 	return false;
@@ -352,7 +352,7 @@ const char *pbft_listen_address(const struct pbft_cluster *c, const struct pbft_
 		return "--listen and the Endpoints in the cluster file have different address families";
 	if (!pbft_address_port(addr))
 		pbft_address_set_port(addr, pbft_address_port(&node->endpoint));
-	if (!given->ss_family && node->host[0] && is_local(node) && shares_port(c, node))
+	if (!given->ss_family && node->host[0] && pbft_node_is_local(node) && shares_port(c, node))
 		pbft_node_address(node, U64_MAX, addr);
 	return NULL;
 }

@@ -50,6 +50,8 @@ u64 pbft_cluster_update_addresses(const struct pbft_cluster *c,
 u64 pbft_cluster_next_addresses(const struct pbft_cluster *c, const struct pbft_cluster *running,
 				struct sockaddr_storage addr[PBFT_N_MAX]);
 
+/* Does this machine have the last known address of @node? */
+bool pbft_node_is_local(const struct pbft_node *node);
 /*
  * Set @addr to the local address on which the member @node of @c listens. @given is the address
  * from --listen, or has family 0 without that option. Return NULL, or an error message.

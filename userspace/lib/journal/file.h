@@ -8,12 +8,6 @@
 /* The name of a journal for which no option gives a path. */
 #define PBFT_JOURNAL_FILE	"journal"
 
-/* The size of a new journal for which no option gives one: 256 MB, or more if @cfg needs that. */
-static inline u64 pbft_journal_default_size(const struct pbft_config *cfg)
-{
-	return max_t(u64, 256 << 20, ALIGN(pbft_journal_need(cfg), 1ull << 20));
-}
-
 /* The state of the file before pbft_journal_file_open(). */
 enum pbft_journal_prior {
 	PBFT_JOURNAL_EXISTED,
@@ -36,6 +30,17 @@ enum pbft_journal_prior {
  */
 int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_prior *was,
 			   char *err, size_t errlen);
+
+/*
+ * The same for a replica with @cfg. If @size is 0, a new file gets 256 MB or a quarter of the free
+ * space, whichever is less, but at least what @cfg needs. If the disk has no room for it, @err says
+ * what would fit.
+ */
+int pbft_journal_file_open_for(const char *path, const struct pbft_config *cfg, u64 size,
+			       enum pbft_journal_prior *was, char *err, size_t errlen);
+/* Could a journal for @cfg be created at @path? Return 0, or -ENOSPC with that advice in @err. */
+int pbft_journal_file_check_room(const char *path, const struct pbft_config *cfg, char *err,
+				 size_t errlen);
 
 /*
  * Undo the creation of a journal after the replica has failed to start. Otherwise the next start

@@ -348,12 +348,11 @@ static const struct pbft_backend_ops user_ops = {
 static int open_journal(struct user *u, const struct pbft_user_opts *opts,
 			struct pbft_replica_config *cfg, char *err, size_t errlen)
 {
-	const u64 size = opts->journal_size ?: pbft_journal_default_size(&u->cluster->cfg);
-
 	if (!opts->journal || opts->journal_mode == PBFT_JOURNAL_NONE)
 		return 0;
 	u->journal = opts->journal;
-	u->journal_fd = pbft_journal_file_open(u->journal, size, &u->journal_was, err, errlen);
+	u->journal_fd = pbft_journal_file_open_for(u->journal, &u->cluster->cfg, opts->journal_size,
+						   &u->journal_was, err, errlen);
 	if (u->journal_fd < 0)
 		return u->journal_fd;
 	cfg->journal_fd = u->journal_fd;

@@ -26,8 +26,7 @@ static int have_journal(struct pbft_node_config *p, const struct pbft_config *cf
 	}
 	if (!stat(u->journal, &sb) && (sb.st_size || !S_ISREG(sb.st_mode)))
 		return 0;
-	fd = pbft_journal_file_open(u->journal, u->journal_size ?: pbft_journal_default_size(cfg),
-				    &was, p->err, sizeof(p->err));
+	fd = pbft_journal_file_open_for(u->journal, cfg, u->journal_size, &was, p->err, sizeof(p->err));
 	return fd < 0 ? fd : close(fd);
 }
 

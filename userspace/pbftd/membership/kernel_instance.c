@@ -34,7 +34,6 @@ static int get_state(struct pbft_node_config *p, struct pbft_nl *nl, u32 *state)
 static int bring_up(struct pbft_node_config *p, struct pbft_nl *nl)
 {
 	const struct pbft_user_opts *u = &p->o->user;
-	const u64 size = u->journal_size ?: pbft_journal_default_size(&p->cluster->cfg);
 	struct pbft_nl_up how = { .genesis = u->genesis, .journal_mode = PBFT_JOURNAL_NONE };
 	enum pbft_journal_prior was;
 	int rc;
@@ -42,7 +41,8 @@ static int bring_up(struct pbft_node_config *p, struct pbft_nl *nl)
 	if (!u->journal)
 		return refused(p, nl, pbft_nl_up(nl, p->o->instance, &how));
 	how.journal_mode = u->journal_mode;
-	how.journal_fd = pbft_journal_file_open(u->journal, size, &was, p->err, sizeof(p->err));
+	how.journal_fd = pbft_journal_file_open_for(u->journal, &p->cluster->cfg, u->journal_size, &was,
+						    p->err, sizeof(p->err));
 	if (how.journal_fd < 0)
 		return how.journal_fd;
 	rc = refused(p, nl, pbft_nl_up(nl, p->o->instance, &how));

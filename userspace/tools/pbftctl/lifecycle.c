@@ -76,15 +76,13 @@ static int bring_up(const struct command *cmd, struct pbft_nl *nl, struct up_arg
 		    const struct pbft_config *cfg)
 {
 	enum pbft_journal_prior was;
-	char err[256];
+	char err[512];
 	int rc;
 
 	if (!a->journal)
 		return pbft_nl_up(nl, a->name, &a->up) ? set_failed(cmd, nl, a->name) : 0;
 	progress_begin("making or reading the journal");
-	a->up.journal_fd = pbft_journal_file_open(a->journal,
-						  a->bytes ?: pbft_journal_default_size(cfg), &was,
-						  err, sizeof(err));
+	a->up.journal_fd = pbft_journal_file_open_for(a->journal, cfg, a->bytes, &was, err, sizeof(err));
 	if (a->up.journal_fd < 0)
 		return failed(cmd, "%s", err);
 	rc = pbft_nl_up(nl, a->name, &a->up);
@@ -204,7 +202,7 @@ const struct command cmd_up = {
 	"             votes after a crash (but not after pbftctl down); none: run without a\n"
 	"             journal, which cannot be combined with --journal\n"
 	"  --journal-size SIZE  size of a new journal file, at least 16M; default: 256M, or\n"
-	"             more if the cluster's settings need that\n",
+	"             less on a small disk, but what the cluster's settings need\n",
 	.run = run_up,
 };
 

@@ -20,6 +20,8 @@
 #include "lib/crypto/key_file.h"
 #include "lib/certificate/certificate.h"
 #include "lib/certificate/save.h"
+#include "lib/config/resolve.h"
+#include "lib/journal/file.h"
 #include "lib/util/default_paths.h"
 #include "lib/util/file.h"
 #include "lib/util/hex.h"
@@ -297,6 +299,48 @@ static int check_database(const struct join *j)
 			      j->b.snapshot);
 	print_warning("the database is restored already, and stays as it is");
 	return 0;
+}
+
+/*
+ * Is the bundle meant for this machine? Behind NAT or in a container, no member's address is local,
+ * so only that of another member proves a mistake. A container's name server may lag even then.
+ */
+static int check_address(const struct join *j)
+{
+	const struct pbft_cluster *c = &j->b.cluster;
+	const struct pbft_node *owner = bundle_key_owner(c, j->b.key), *other = c->replicas;
+	const struct pbft_node *const end = c->replicas + pbft_cluster_members(c);
+	char meant[PBFT_ENDPOINT_TEXT_LEN], here[PBFT_ENDPOINT_TEXT_LEN];
+
+	if (!owner || j->listen[0] || exists(j->key))
+		return 0;
+	pbft_cluster_resolve(c);
+	if (pbft_node_is_local(owner))
+		return 0;
+	while (other < end && !pbft_node_is_local(other))
+		other++;
+	pbft_node_endpoint(meant, owner);
+	if (other < end && !j->run && !pbft_node_unresolved(owner))
+		return failed(j->cmd, "this bundle is for %s, but this machine is %s: join with its own bundle, and delete this copy, which has another machine's private key; if NAT forwards %s to here, give --listen",
+			      meant, pbft_node_endpoint(here, other), meant);
+	report_error("warning: this bundle is for %s, which %s; unless that leads here, as through NAT%s, it is another machine's bundle and private key",
+		     meant, pbft_node_unresolved(owner) ? "does not resolve here" : "is not an address of this machine",
+		     owner->host[0] ? "" : " and with --listen");
+	return 0;
+}
+
+/* The daemon creates the journal only when all machines have joined, which is late for an error. */
+static int check_disk(const struct join *j)
+{
+	char err[PATH_MAX + 512];
+
+	for (const char *const *option = j->arg + 1; *option; option++)
+		if (!strncmp(*option, "--journal", strlen("--journal")))
+			return 0;
+	if (exists(j->key) ||
+	    !pbft_journal_file_check_room(in_state(j, "journal").s, &j->b.cluster.cfg, err, sizeof(err)))
+		return 0;
+	return failed(j->cmd, "%s", err);
 }
 
 static int check_machine(struct join *j)
@@ -582,8 +626,8 @@ static int join_replica(struct join *j)
 {
 	char options[SERVICE_MAX + 128], command[5 * PATH_MAX] = "";
 	const bool first = !exists(j->conf);
-	int rc = check_machine(j) ?: install_files(j) ?: (j->renews_key ? update_files(j) : 0) ?:
-		 install_state(j);
+	int rc = check_address(j) ?: check_disk(j) ?: check_machine(j) ?: install_files(j) ?:
+		 (j->renews_key ? update_files(j) : 0) ?: install_state(j);
 
 	if (rc && first && j->restore)
 		remove_files(j);
