@@ -34,6 +34,7 @@ LAST_WORK=
 PROFILED=0/0
 FLUSH_MS=20
 SLOW_JOURNALS=	# set: the clusters j and w have their journals on devices with slow flushes
+EXT4_JOURNALS=	# set: they have them in ext4 on a RAM disk, so that a flush does its real work
 ROLES=		# set: the cluster has an administrator, and machines.sh gives client 101 a role
 ON_CLIENTS=
 ON_REPLICAS=
@@ -127,13 +128,17 @@ store_daemon()
 }
 
 user_null()	{ start_user_of "$2" --service null --null-reply "$1"; }
-# Use a sparse file, because allocating all of it is slow under emulation.
+# Prepare the place of a journal. Unless that is a device, the daemon creates the file.
 journal_file()
 {
 	if [ -n "$SLOW_JOURNALS" ]; then
 		device "$1" && ln -s "$DEVICE" "$T/$NAME-journal$1"
-	else
-		truncate -s 256M "$T/$NAME-journal$1"
+	elif [ -n "$EXT4_JOURNALS" ]; then
+		modprobe brd rd_size=$((280 << 10)) && mkdir "$T/disk$1" &&
+			/usr/bin/mkfs.ext4 -q -b 4096 -T largefile -m 0 -J size=4 \
+				-E lazy_itable_init=0,lazy_journal_init=0 "/dev/ram$1" &&
+			mount -t ext4 "/dev/ram$1" "$T/disk$1" && : >"$T/disk$1/journal" &&
+			ln -s "$T/disk$1/journal" "$T/$NAME-journal$1"
 	fi
 }
 
@@ -330,6 +335,7 @@ peers()
 need pbftctl pbftd pbft-bench
 need_module
 modprobe -a loop dm-delay || bail "no devices for journals"
+mount -o remount,size=100% / || bail "no room for the journals"
 
 plan=$1
 shift

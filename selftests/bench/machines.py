@@ -29,6 +29,7 @@ class Load(NamedTuple):
     operations: int
     options: str
     replicas: int = 4
+    ext4: bool = False  # the journals are not in tmpfs, where a flush does nothing
 
     @property
     def shares_messages(self) -> bool:
@@ -46,6 +47,7 @@ class Load(NamedTuple):
 # machines.sh knows the loads "watched", "bursts" and "shared" by their names.
 LOADS = [
     Load("put", "`put`", 1, 768, "-w put --sequential"),
+    Load("ext4", "`put`, with a flush in ext4", 1, 768, "-w put --sequential", ext4=True),
     Load("logged", "`put --logged`", 1, 512, "-w put --sequential --logged"),
     Load("get", "`get`, repeated", 1, 240, "-w get --key-space 1"),
     Load("miss", "`get` of a new key", 1, 240, "-w get --key-space 1000000000"),
@@ -64,6 +66,9 @@ LOADS = [
     Load("shared", "`put`, 64 clients, daemons that wait for a processor", 64, 5000, "-w put"),
     Load("large", "`put`, ten replicas, 32 clients", 32, 2000, "-w put", 10),
 ]
+# The hops of the loads whose paths check() knows. Only the middle half of the operations counts, so
+# it lets an eighth be irregular, such as those beside a checkpoint.
+HOPS = {"put": 4, "ext4": 4, "etcd-put": 4, "get": 2, "miss": 2, "range": 2, "range-miss": 2}
 FLUSHES = "flushes"     # the name of the one row that is timed
 ROLES = "roles"         # the name of the rows that run without and with a role
 ROLE_LOADS = [Load(name, title, 1, 4000, f"{options} --key-space 16 --depth 64")
@@ -109,18 +114,35 @@ def run(kernel: bool, options: str, replicas: int, *settings: str) -> list[str]:
     return text.splitlines()
 
 
+def check(meter: dict[str, Any], load: Load) -> None:
+    """Refuse a measurement in which the meter has not seen what the protocol must do."""
+    count = meter["operations"]
+    if not count or (count != load.operations and not load.shares_messages) or (
+            load.alone and not meter["path"]):
+        fault = "has not seen all operations"
+    elif load.name not in HOPS:
+        return
+    elif meter["hops"] != HOPS[load.name]:
+        fault = f"has not found {HOPS[load.name]} hops in the path"
+    elif meter["replies"] < (count - count // 8) * load.replicas:
+        fault = "has lost replies"
+    elif meter["surplus"] > count // 8:
+        fault = "has counted surplus votes in the path"
+    else:
+        return
+    raise Failed(f"the meter {fault} of {load.name}: {json.dumps(meter)}")
+
+
 def count(kernel: bool, loads: list[Load], options: str, *settings: str) -> dict[str, Result]:
-    """Run the loads, which all have the same number of replicas, on one cluster."""
+    """Run the loads, which all have the same replicas and journals, on one cluster."""
     rows = [f"{x.name}:{x.clients}:{x.operations}:{x.options.replace(' ', ',')}" for x in loads]
-    lines = run(kernel, options, loads[0].replicas, f"ROWS={' '.join(rows)}", *settings)
+    lines = run(kernel, options, loads[0].replicas, f"ROWS={' '.join(rows)}",
+                "EXT4_JOURNALS=" + "1" * loads[0].ext4, *settings)
     fields = [line.split() for line in lines if line.startswith("BENCH machines ")]
     results = {}
     for load, (_, _, _, _, *counts, answer) in zip(loads, fields, strict=True):
         meter = json.loads(answer)
-        seen = meter["operations"] and (load.shares_messages or
-                                        meter["operations"] == load.operations)
-        if not seen or (load.alone and not meter["path"]):
-            raise Failed(f"the meter has not seen all operations of {load.name}: {answer}")
+        check(meter, load)
         reads, cached, reads_after, cached_after = map(int, counts)
         results[load.name] = result_of(meter, load, reads_after - reads, cached_after - cached)
     return results
@@ -147,8 +169,9 @@ def both_kinds(measure: Callable[[bool], T]) -> tuple[T, T]:
 def compare(loads: list[Load], options: str = "") -> tuple[dict[str, Result], dict[str, Result]]:
     def measure(kernel: bool) -> dict[str, Result]:
         results = {}
-        for replicas in sorted({x.replicas for x in loads}):
-            results.update(count(kernel, [x for x in loads if x.replicas == replicas], options))
+        for cluster in sorted({(x.replicas, x.ext4) for x in loads}):
+            results.update(count(kernel, [x for x in loads if (x.replicas, x.ext4) == cluster],
+                                 options))
         return results
 
     return both_kinds(measure)
@@ -218,15 +241,15 @@ def roles(options: str) -> list[str]:
 
 def summary(short: bool) -> list[str]:
     """Return the table with which the demo ends under emulation."""
-    names = ("put", "get") if short else ("put", "get", "miss", "range")
+    names = ("put", "ext4", "get") if short else ("put", "ext4", "get", "miss", "range")
     loads = [x._replace(operations=32 if short else 64) for x in LOADS if x.name in names]
     kernel, user = compare(loads)
     rows = [(x.title.replace("`", ""), kernel[x.name].path, user[x.name].path) for x in loads]
     return ["thousands of instructions that the replicas execute while one client waits",
             "(counted, not timed, because this machine emulates its VMs)",
-            f"{'operation':<26} {'kernel':>7} {'userspace':>10} {'ratio':>6}",
-            *(f"{title:<26} {k:>7.0f} {u:>10.0f} {k / u:>6.2f}" for title, k, u in rows),
-            "A put also waits for four network hops and one disk flush, and a read for two hops;",
+            f"{'operation':<27} {'kernel':>7} {'userspace':>10} {'ratio':>6}",
+            *(f"{title:<27} {k:>7.0f} {u:>10.0f} {k / u:>6.2f}" for title, k, u in rows),
+            "A put also waits for four network hops and the disk itself, and a read for two hops;",
             "both kinds pay those equally, so the ratio of real latencies is closer to 1."]
 
 

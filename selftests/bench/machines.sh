@@ -46,6 +46,17 @@ schedule()
 	done
 }
 
+# stagger MICROSECONDS: delay the datagrams for each replica by this much more than those for the
+# one before it, so that the replicas take turns. With equal delays, a replica that waits for the
+# shared processor receives a PREPARE that it does not need, which would count as a part of its path.
+stagger()
+{
+	for id in $(seq 1 $((N - 1))); do
+		in_ns b tc qdisc change dev "v$id" root netem delay $((1000 + id * $1))us \
+			limit 100000 || bail "the delay cannot be changed"
+	done
+}
+
 # arrange OPTION...: A softirq runs at once, but on the shared processor a daemon would wait for
 # busy clients, and then find dozens of requests. So give it priority, as if its machine were idle.
 # The row "shared" does without that. In the row "bursts" the primary of either kind gets its
@@ -57,6 +68,12 @@ arrange()
 	*--depth*) schedule --fifo 1 ;;
 	*:1:*) schedule --other 0 ;;
 	*) schedule --fifo 1 ;;
+	esac
+	# A put --logged needs two COMMITs, which may share a wake-up, so it keeps equal delays.
+	case $clients:$* in
+	*--depth* | *--logged*) stagger 0 ;;
+	1:*) stagger 250 ;;
+	*) stagger 0 ;;
 	esac
 	case $row in bursts) slot=4ms ;; *) slot=0 ;; esac
 	in_ns b tc qdisc change dev v0 root netem delay 1ms limit 100000 slot $slot $slot ||
@@ -99,7 +116,7 @@ measure()
 		;;
 	*)
 		echo "run $margin $operations $((N - (N - 1) / 3))" >$METER
-		bench "$clients" $((margin + operations + clients)) "$@"
+		bench "$clients" $((margin + operations + clients + 1)) "$@"
 		;;
 	esac
 	say "machines $row $clients $before $(read_counts) $(cat $METER)"

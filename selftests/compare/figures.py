@@ -162,12 +162,12 @@ class Figures(unittest.TestCase):
         self.assertIn(shown, report.report(odd))
 
     def test_demo_draws_both_of_its_tables(self) -> None:
-        counts = [dict.fromkeys(("put", "get"), Mock(path=path)) for path in (50, 200)]
+        counts = [dict.fromkeys(("put", "ext4", "get"), Mock(path=path)) for path in (50, 200)]
         guest = Mock(results=lambda name, *_, **__: [
             {"latency_ns": {"p50": 50 if name == demo.KERNEL else 200}, "throughput": 1}])
         with patch.object(machines, "compare", return_value=counts), \
                 patch.object(demo, "Guest", return_value=guest):
-            for table, rows in (machines.summary(True), 2), (demo.summary(True), 4):
+            for table, rows in (machines.summary(True), 3), (demo.summary(True), 4):
                 short, long = (lines(demo_plot.draw(table), kind) for kind in svg.COLOURS)
                 self.assertEqual([(a[1] - a[0]) / (b[1] - b[0]) for a, b in zip(short, long)],
                                  [0.25] * rows)

@@ -28,7 +28,7 @@ MODULES = """
     libcurve25519 curve25519-x86_64 hmac sha256-ssse3 sha256_generic cmac aesni-intel
     gcm ctr ghash-generic ghash-ce aes-ce-blk
     blake2s-x86_64 sha2-ce libblake2s xor tun
-    loop dm-mod dm-delay dm-flakey dm-log-writes
+    brd loop dm-mod dm-delay dm-flakey dm-log-writes
 """.split()
 
 # Of our programs, those that run on the host; a guest needs room for the archive twice

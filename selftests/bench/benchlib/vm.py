@@ -18,6 +18,7 @@ VM = os.path.join(TOP, "scripts/vm/vm")
 OLD_CPU = "qemu64,+rdrand,+ssse3,+sse4.1,+sse4.2,+aes,+pclmulqdq"
 CPU = OLD_CPU + ",+sha-ni"
 LIMIT = 1500        # seconds for one guest: hosts are busy
+JOURNAL_MB = 256    # of each replica, in the guest's memory
 
 Load = collections.namedtuple("Load", "round name workload clients result")
 
@@ -47,7 +48,9 @@ class Guest:
 
     @staticmethod
     def boot(plan, settings, icount, smp, limit, files=(), disk=False):
-        args = [VM, "run", "--mem", "3072", "--smp", str(smp), "--timeout", str(limit)]
+        given = dict(setting.split("=", 1) for setting in settings)
+        memory = 1280 + JOURNAL_MB * int(given["N"]) * len(given["CLUSTERS"].split())
+        args = [VM, "run", "--mem", str(memory), "--smp", str(smp), "--timeout", str(limit)]
         if plan == "machines":
             args += ["--file", f"{meter_module()}:/bench/pbft_meter.ko",
                      "--file", "/usr/bin/chrt:/bench/chrt"]

@@ -28,14 +28,11 @@
 #include <linux/udp.h>
 
 #include "core/base/wire.h"
+#include "path.h"
 
-#define CLIENT		16
+#define CLIENT		REPLICAS
 #define NOBODY		(CLIENT + 1)	/* the bridge, interrupts, the idle task and the shell */
 #define TABLE_BITS	14
-#define PATHS		1024
-/* A logical clock has the operation's number, the hops and the instructions, from high to low. */
-#define HOP		BIT_ULL(32)
-#define OPERATION	BIT_ULL(40)
 
 /* THREAD is any thread but a process's first. It is not on the critical path. */
 enum context { SOFTIRQ, WORKER, PROCESS, THREAD, CONTEXTS };
@@ -56,20 +53,20 @@ static struct {
 } table[1 << TABLE_BITS];
 
 static struct {
-	u32 skip, count, quorum;
-	u32 operations;			/* that the client has begun */
-	u64 last_sender, last_seq;	/* identify the newest of them */
+	struct paths paths;
+	u64 last_sender, last_seq;	/* identify the client's newest operation */
 	u64 first_batch, last_batch;
 	struct {
 		u64 used[CONTEXTS], wakeups, clock;
+		u64 voted_for;		/* the batch of the last PREPARE that it has received */
+		u32 prepares;		/* how many of those it has received */
 	} machine[NOBODY + 1];
-	u64 replies[CLIENT], paths[PATHS];
-	u32 n_replies, n_paths;
+	u32 surplus;		/* replies that have left after more PREPAREs than they need */
 } run;
 
 static bool measuring(void)
 {
-	return run.operations > run.skip && run.operations <= run.skip + run.count;
+	return path_is_measured(&run.paths, run.paths.operations);
 }
 
 static void remember(u64 key, u64 value)
@@ -213,13 +210,29 @@ static void client_sends(const struct pbft_hdr *h)
 
 	if (sender == run.last_sender && seq == run.last_seq)
 		return;
-	sort(run.replies, run.n_replies, sizeof(*run.replies), compare, NULL);
-	if (measuring() && run.quorum && run.n_replies >= run.quorum && run.n_paths < PATHS)
-		run.paths[run.n_paths++] = run.replies[run.quorum - 1] % OPERATION;
-	run.n_replies = 0;
 	run.last_sender = sender;
 	run.last_seq = seq;
-	run.operations++;
+	path_begin(&run.paths);
+}
+
+/*
+ * A backup needs the proposer's vote, its own, and the PREPAREs of the rest of a quorum. One more
+ * would advance its clock, although its reply does not depend on it.
+ */
+static void count_surplus(u8 backup, u64 seq)
+{
+	typeof(*run.machine) *m = &run.machine[backup];
+
+	run.surplus += m->voted_for == seq && m->prepares + 2 > run.paths.quorum;
+	m->prepares = 0;
+}
+
+static void count_prepare(u8 to, u64 seq)
+{
+	typeof(*run.machine) *m = &run.machine[to];
+
+	m->prepares = m->voted_for == seq ? m->prepares + 1 : 1;
+	m->voted_for = seq;
 }
 
 static void on_send(void *data, struct sk_buff *skb)
@@ -235,10 +248,13 @@ static void on_send(void *data, struct sk_buff *skb)
 	charge(&p);
 	/* A busy client may pack so many operations that it sends nothing but fragments. */
 	if (key && from == CLIENT && (d.h.type == PBFT_REQUEST || d.h.type == PBFT_READ ||
-				      (d.h.type == PBFT_FRAGMENT && !run.quorum)))
+				      (d.h.type == PBFT_FRAGMENT && !run.paths.quorum)))
 		client_sends(&d.h);
 	if (key)
-		remember(key, from == CLIENT ? run.operations * OPERATION : run.machine[from].clock);
+		remember(key, from == CLIENT ? run.paths.operations * OPERATION :
+			      run.machine[from].clock);
+	if (key && from && d.h.type == PBFT_REPLY && measuring())
+		count_surplus(from, run.last_batch);
 	if (key && d.h.type == PBFT_COMMIT && measuring()) {
 		run.last_batch = max_t(u64, run.last_batch, le64_to_cpu(d.h.seq));
 		run.first_batch = run.first_batch ?: run.last_batch;
@@ -254,14 +270,15 @@ static void on_receive(void *data, struct sk_buff *skb)
 	const u64 key = to == NOBODY ? 0 : identify(skb, &d);
 	const u64 sent = key ? recall(key, 0) + HOP : 0;
 	/* A datagram of the previous run would put all clocks ahead of this one's operations. */
-	const u64 clock = sent / OPERATION <= run.operations ? sent : 0;
+	const u64 clock = sent / OPERATION <= run.paths.operations ? sent : 0;
 
 	charge(&p);
 	stack[depth].machine = to;
 	run.machine[to].clock = max(run.machine[to].clock, clock);
-	if (key && to == CLIENT && clock / OPERATION == run.operations && run.n_replies < CLIENT &&
-	    (d.h.type == PBFT_REPLY || d.h.type == PBFT_READ_REPLY))
-		run.replies[run.n_replies++] = clock;
+	if (key && to == CLIENT && (d.h.type == PBFT_REPLY || d.h.type == PBFT_READ_REPLY))
+		path_reply(&run.paths, clock);
+	if (key && (d.h.type == PBFT_PREPARE || d.h.type == PBFT_PREPARE_EARLY))
+		count_prepare(to, le64_to_cpu(d.h.seq));
 	probe_end(&p);
 }
 
@@ -282,9 +299,9 @@ static ssize_t meter_write(struct file *file, const char __user *from, size_t le
 		return -EINVAL;
 	local_irq_disable();
 	memset(&run, 0, sizeof(run));
-	run.skip = a;
-	run.count = b;
-	run.quorum = c;
+	run.paths.skip = a;
+	run.paths.count = b;
+	run.paths.quorum = c;
 	local_irq_enable();
 	return len;
 }
@@ -295,23 +312,25 @@ static ssize_t meter_write(struct file *file, const char __user *from, size_t le
  */
 static u64 mean_path(u32 first)
 {
-	const u32 count = run.n_paths - 2 * first;
+	const u32 count = run.paths.n_paths - 2 * first;
 	u64 sum = 0;
 
 	for (u32 i = first; i < first + count; i++)
-		sum += run.paths[i] % HOP;
+		sum += run.paths.path[i] % HOP;
 	return count ? sum / count : 0;
 }
 
 /* Print a JSON object. A machine is a list of its time in each context, and its wake-ups. */
 static int meter_show(struct seq_file *s, void *unused)
 {
-	const u32 measured = clamp(run.operations, run.skip, run.skip + run.count) - run.skip;
+	struct paths *p = &run.paths;
+	const u32 measured = clamp(p->operations, p->skip, p->skip + p->count) - p->skip;
 
-	sort(run.paths, run.n_paths, sizeof(*run.paths), compare, NULL);
-	seq_printf(s, "{\"operations\":%u,\"batches\":%llu,\"mean\":%llu,\"path\":%llu,\"hops\":%llu,\"machines\":[",
+	sort(p->path, p->n_paths, sizeof(*p->path), compare, NULL);
+	seq_printf(s, "{\"replies\":%u,\"surplus\":%u,", p->n_replies, run.surplus);
+	seq_printf(s, "\"operations\":%u,\"batches\":%llu,\"mean\":%llu,\"path\":%llu,\"hops\":%llu,\"machines\":[",
 		   measured, run.last_batch - run.first_batch + !!run.last_batch, mean_path(0),
-		   mean_path(run.n_paths / 4), run.paths[run.n_paths / 2] / HOP);
+		   mean_path(p->n_paths / 4), p->path[p->n_paths / 2] / HOP);
 	for (int i = 0; i <= CLIENT; i++) {
 		const u64 *used = run.machine[i].used;
 
