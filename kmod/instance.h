@@ -145,19 +145,14 @@ struct pbft_tx {
 	struct pbft_buf *buf;	/* holds a reference */
 	u64 to;
 	u32 client;
-	u8 auth;
+	u8 auth, last;
 };
 
 #define PBFT_GSO_QUEUE_MAX	24
 
 /* Messages that wait to be sent together (tx/gso.c). Protected by inst->lock. */
 struct pbft_gso_queue {
-	/*
-	 * Our votes up to this sequence number are queued to share a GSO packet; later votes are
-	 * sent at once. Queuing helps only while several batches are in flight. During that time,
-	 * each vote raises this limit to a few batches beyond the vote's sequence number.
-	 */
-	u64 until;
+	u64 until;		/* for pbft_vote_gathers() */
 	bool due;		/* @flush_work is queued */
 	/*
 	 * The READ being processed comes from the same port as the previous READ, but from another

@@ -291,6 +291,16 @@ void pbft_burst_end(struct pbft_core *c, u64 now)
 	pbft_finish_entry(c);
 }
 
+bool pbft_resume(struct pbft_core *c)
+{
+	if (!c->tentative.deferred)
+		return false;
+	c->tentative.deferred = false;
+	pbft_trigger(c, PBFT_TRIGGER_VOTED);
+	pbft_finish_entry(c);
+	return true;
+}
+
 int pbft_step_down(struct pbft_core *c, u64 now, bool leaving)
 {
 	int err = -EBUSY;

@@ -226,14 +226,6 @@ static void ring_deliver(struct pbft_instance *inst, bool at_once)
 	d->urgent = false;
 }
 
-void pbft_daemon_fill_ring(struct pbft_instance *inst)
-{
-	spin_lock(&inst->lock);
-	if (inst->core && inst->daemon.ring)
-		ring_deliver(inst, pbft_app_awaited(inst->core));
-	spin_unlock(&inst->lock);
-}
-
 /* ---- delivery through the socket --------------------------------------------------- */
 
 /*

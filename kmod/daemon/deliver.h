@@ -34,8 +34,6 @@ struct pbft_delivery {
  * draining the core's outbox.
  */
 bool pbft_daemon_take(struct pbft_instance *inst, struct pbft_delivery *dv);
-/* With a ring, and only then, this may replace that call after inst->lock has been released. */
-void pbft_daemon_fill_ring(struct pbft_instance *inst);
 void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv);
 
 /* Under inst->lock: the daemon has reported the results of batch @seq, so it may be sent more. */

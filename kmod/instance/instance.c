@@ -277,6 +277,17 @@ static void journal_leave(void *arg)
 	pbft_unlock_and_act(arg);
 }
 
+static u32 journal_take(struct pbft_durable *d)
+{
+	struct pbft_instance *inst = d->host.arg;
+	u32 count;
+
+	spin_lock_bh(&inst->lock);
+	count = pbft_durable_take(d);
+	spin_unlock_bh(&inst->lock);
+	return count;
+}
+
 /*
  * Create a core from the journal. If the journal is empty, up->genesis says whether the replica is
  * new or has lost its votes. If the journal has lost records, the replica always starts as one that
@@ -286,7 +297,7 @@ static int core_restore(struct pbft_instance *inst, const struct pbft_up *up,
 			struct pbft_core **core, const char **why)
 {
 	const struct pbft_durable_host host = {
-		.enter = journal_enter, .leave = journal_leave, .arg = inst,
+		.enter = journal_enter, .leave = journal_leave, .take = journal_take, .arg = inst,
 	};
 	struct pbft_disk *disk;
 	int err;

@@ -78,6 +78,7 @@ static void queue_send(struct pbft_instance *inst, struct send_list *list,
 {
 	const struct pbft_tx tx = {
 		.buf = out->buf, .to = out->to, .client = out->client, .auth = out->auth,
+		.last = out->last,
 	};
 	const u32 cost = pbft_tx_cost(inst, &tx);
 	struct pbft_tx *send;
@@ -199,6 +200,8 @@ static void send_all(struct pbft_instance *inst, struct send_list *list)
 		next = chunk->next;
 		kfree(chunk);
 	}
+	list->count = 0;
+	list->chunks = NULL;
 }
 
 /* Set the timer to the core's next deadline. */
@@ -238,42 +241,61 @@ struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now)
 	return inst->core;
 }
 
+/*
+ * Send the messages of this call before the rest of its work, unless the daemon is to be woken: it
+ * can then execute while we send.
+ *
+ * This drops the lock for a while. Other CPUs then find the state of a finished call, because the
+ * outbox is empty, no task is undelivered, and the work items have been queued. What remains of
+ * this call is due after theirs as well. The instance may go down meanwhile, so the caller must read
+ * inst->core again.
+ */
+static void send_first(struct pbft_instance *inst, struct send_list *sends)
+{
+	drain_outbox(inst, inst->core, inst->now, sends);
+	if (!sends->count || inst->daemon.added || inst->daemon.urgent)
+		return;
+	pbft_disk_kick(inst);
+	pbft_gso_schedule(inst);
+	pbft_charge_to(inst->outer_memcg);
+	spin_unlock(&inst->lock);
+	send_all(inst, sends);
+	spin_lock(&inst->lock);
+	inst->outer_memcg = pbft_charge_to(inst->core ? inst->memcg : NULL);
+}
+
 void pbft_unlock_and_act(struct pbft_instance *inst)
 	__releases(&inst->lock)
 {
 	struct pbft_delivery delivery;
 	struct send_list sends;
-	u32 answered = 0, len = 0;
-	bool deliver = false, later = false, uncached = false;
+	bool deliver = false, uncached = false;
+	u32 answered = 0, len;
 
 	sends_init(&sends);
+	if (inst->core)
+		send_first(inst, &sends);
 	if (inst->core) {
-		do {
-			drain_outbox(inst, inst->core, inst->now, &sends);
-			answered += len;
+		for (;;) {
 			len = answered < ANSWER_BYTES ? pbft_answer_take(inst) : 0;
-		} while (len);
+			answered += len;
+			if (!pbft_resume(inst->core) && !len)
+				break;
+			drain_outbox(inst, inst->core, inst->now, &sends);
+		}
 		uncached = answered && pbft_ring_uncached(inst->daemon.ring);
 		pbft_disk_kick(inst);
 		pbft_vote_marks_get(inst->core, &inst->vote_marks);
 		pbft_gso_schedule(inst);
 		pbft_monitor_step(inst->monitor, inst->core);
 		update_timer(inst, inst->now);
-		later = sends.count && inst->daemon.added && inst->daemon.ring &&
-			pbft_app_ahead(inst->core);
-		deliver = !later && pbft_daemon_take(inst, &delivery);
+		deliver = pbft_daemon_take(inst, &delivery);
 	}
 	pbft_charge_to(inst->outer_memcg);
 	spin_unlock(&inst->lock);
-	/*
-	 * Wake the daemon first, so that it executes while we send to the network. But the replies
-	 * of a batch that is not prepared wait for the votes anyway, so then our vote goes first.
-	 */
 	if (deliver)
 		pbft_daemon_deliver(inst, &delivery);
 	send_all(inst, &sends);
-	if (later)
-		pbft_daemon_fill_ring(inst);
 	if (uncached) {
 		spin_lock(&inst->lock);
 		pbft_answer_cache(inst);

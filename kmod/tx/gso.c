@@ -16,15 +16,10 @@
  * The primary also delays its next batch at least until that work item calls pbft_burst_end(), so
  * that all requests that arrived in one softirq share a batch.
  */
+#include "core/send_order.h"
 #include "journal/journal.h"
 #include "backlog.h"
 #include "gso.h"
-
-/*
- * Votes are queued for GSO while several batches are in flight, and for LINGER more batches after
- * that.
- */
-#define LINGER	4
 
 /*
  * Note the source port of a READ. If consecutive READs of different clients have the same port,
@@ -50,19 +45,15 @@ static struct pbft_tx *next_slot(struct pbft_gso_queue *t, u32 cost)
 
 struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out, u32 cost)
 {
-	const struct pbft_hdr *hdr = (const void *)out->buf->data;
 	struct pbft_gso_queue *t = &inst->gso_queue;
-	u64 seq = le64_to_cpu(hdr->seq);
 
 	if (out->auth != PBFT_AUTH_MAC || !READ_ONCE(pbft_offload))
 		return NULL;
 	if (out->client)
 		return t->shared_socket ? next_slot(t, cost) : NULL;
-	if (!pbft_is_vote(out))
+	if (!pbft_is_vote(out) || !pbft_vote_gathers(out, &inst->vote_marks, &t->until))
 		return NULL;
-	if (seq > inst->vote_marks.committed + 1)
-		t->until = max(t->until, seq + LINGER);
-	return seq > t->until ? NULL : next_slot(t, cost);
+	return next_slot(t, cost);
 }
 
 /*

@@ -8,6 +8,7 @@
 #include <linux/slab.h>
 #include "send.h"
 #include "xmit.h"
+#include "core/send_order.h"
 #include "lib/trace.h"
 #include "peer/traffic.h"
 
@@ -296,13 +297,20 @@ static void send_one(const struct route *r, struct pbft_peer *peer,
 		send_fragments(r, peer, p);
 }
 
+/* Remove the next receiver of @tx from the set *@to. Return it, or NULL if it is unknown. */
+static struct pbft_peer *next_replica(const struct route *r, const struct pbft_tx *tx, u64 *to)
+{
+	const u32 id = pbft_next_receiver(to, tx->last);
+
+	return id < r->nodes->n ? r->nodes->replica[id] : NULL;
+}
+
 /* Send @tx to its client, or else to the replicas in @to. */
 static void send_to(const struct route *r, const struct pbft_tx *tx, u64 to,
 		    const struct prepared *p)
 {
 	const u32 auth = auth_len(tx, r->nodes->n);
 	struct pbft_peer *peer;
-	u32 i;
 
 	if (tx->client) {
 		peer = pbft_peer_of_sender(r->nodes, tx->client);
@@ -313,9 +321,9 @@ static void send_to(const struct route *r, const struct pbft_tx *tx, u64 to,
 			pbft_count(r->inst, PBFT_STAT_TX_NO_ADDRESS);
 		return;
 	}
-	for (i = 0; i < r->nodes->n; i++) {
-		peer = r->nodes->replica[i];
-		if (peer && to & BIT_ULL(i))
+	while (to) {
+		peer = next_replica(r, tx, &to);
+		if (peer)
 			send_one(r, peer, tx, p, auth);
 	}
 }
@@ -398,9 +406,12 @@ void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
 			pbft_transmit(inst, sock, nodes, &tx[i]);
 		return;
 	}
-	for (i = 0; i < nodes->n; i++)
-		if (nodes->replica[i] && tx->to & BIT_ULL(i))
-			send_gso(&r, nodes->replica[i], tx, count);
+	for (u64 to = tx->to; to;) {
+		struct pbft_peer *peer = next_replica(&r, tx, &to);
+
+		if (peer)
+			send_gso(&r, peer, tx, count);
+	}
 }
 
 void pbft_transmit_replies(struct pbft_instance *inst, struct socket *sock,

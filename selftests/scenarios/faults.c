@@ -22,10 +22,8 @@ static void go_down(struct sim_node *node)
 	struct sim_disk *d = &node->disk;
 	u64 synced = d->durable.journal.synced;
 
-	d->appending = true;
 	if (pbft_durable_down(&d->durable, pbft_knows_own_votes(node->core)))
 		sim_violation(node->sim, "journal: replica %u cannot end it", node->id);
-	d->appending = false;
 	replica_stop(node);
 	/*
 	 * Restore the earlier synced position, so that journal replay reports the records written

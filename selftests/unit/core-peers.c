@@ -124,10 +124,14 @@ void peers_drain(struct peers *p)
 {
 	struct pbft_out out;
 
-	while (!p->keep && pbft_ready(p->core, &out, 1)) {
-		note(p, &out);
-		pbft_out_release(&out);
-	}
+	if (p->keep)
+		return;
+	do {
+		while (pbft_ready(p->core, &out, 1)) {
+			note(p, &out);
+			pbft_out_release(&out);
+		}
+	} while (pbft_resume(p->core));
 }
 
 struct pbft_status peers_status(const struct peers *p)

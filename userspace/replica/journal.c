@@ -131,6 +131,7 @@ int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	d->durable.readable = PBFT_JOURNAL_LATEST;
 	d->durable.host.enter = enter;
 	d->durable.host.leave = leave;
+	d->durable.host.take = pbft_durable_take;
 	d->durable.host.arg = r;
 	io = pbft_journal_file_io(&d->fd);
 	*why = "cannot stat the journal";

@@ -99,7 +99,9 @@ void rep_drain(struct pbft_replica *r)
 					handle_output(r, &out[i]);
 		for (i = 0; rep_disk_next(r, &out[0]); i++)
 			handle_output(r, &out[0]);
-	} while (i);
+		if (r->tx.urgent)
+			rep_flush(r);
+	} while (i || pbft_resume(r->core));
 	pbft_vote_marks_get(r->core, &r->vote_marks);
 	r->draining = false;
 }

@@ -59,6 +59,8 @@ struct rep_tx {
 	struct pbft_udp_tx udp;
 	u32 arena_used;
 	u32 bursts;		/* counts the messages that were sent in fragments */
+	bool urgent;		/* the last message was a vote that waits for no other */
+	u64 gather_until;	/* for pbft_vote_gathers() */
 	struct pbft_buf *held[TX_BATCH];	/* buffers that queued datagrams point into */
 	u8 *arena;
 	u8 *whole;		/* buffer for a message that is being fragmented */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The send path. A datagram is gathered from a message and its authenticator without a copy, and
- * datagrams are sent in batches; see lib/util/udp.h.
+ * datagrams are sent in batches (lib/util/udp.h), except for the votes of a lone batch.
  *
  * With encryption each datagram is copied instead, into the arena, a buffer that is reused for each
  * batch.
@@ -11,6 +11,7 @@
  * message until it is answered.
  */
 #include <errno.h>
+#include "core/send_order.h"
 #include "replica_priv.h"
 
 int rep_tx_init(struct pbft_replica *r)
@@ -279,21 +280,23 @@ static void send_same(struct pbft_replica *r, u64 to, struct pbft_buf *msg,
 	}
 }
 
-static void send_replicas(struct pbft_replica *r, u64 to, u8 auth,
+/* Send @msg to the replicas in @to, in the manner that @out asks for. */
+static void send_replicas(struct pbft_replica *r, const struct pbft_out *out, u64 to,
 			  struct pbft_buf *msg)
 {
 	u8 vector[PBFT_N_MAX * PBFT_MAC_LEN];
 	const struct pbft_message_hash *hash;
 	struct pbft_message_hash space;
-	u32 i;
 
-	switch (auth) {
+	switch (out->auth) {
 	case PBFT_AUTH_MAC:
 		set_key_id(r, msg);
 		hash = hash_once(r, msg, hweight64(to), &space);
-		for (i = 0; i < r->wire.n; i++)
-			if (to & BIT_ULL(i) && i != r->self)
-				send_with_mac(r, &r->replicas[i], msg, hash);
+		while (to) {
+			if (r->tx.urgent)
+				rep_flush(r);
+			send_with_mac(r, &r->replicas[pbft_next_receiver(&to, out->last)], msg, hash);
+		}
 		break;
 	case PBFT_AUTH_VECTOR:
 		set_key_id(r, msg);
@@ -322,7 +325,7 @@ static void send_filtered(struct pbft_replica *r, const struct pbft_out *out,
 		if (client)
 			rep_send_to(r, client, msg);
 		else
-			send_replicas(r, BIT_ULL(i), out->auth, msg);
+			send_replicas(r, out, BIT_ULL(i), msg);
 		if (msg != out->buf)
 			pbft_buf_put(msg);
 	}
@@ -339,10 +342,12 @@ void rep_send(struct pbft_replica *r, const struct pbft_out *out)
 			return;
 		}
 	}
+	r->tx.urgent = pbft_is_vote(out) &&
+		       !pbft_vote_gathers(out, &r->vote_marks, &r->tx.gather_until);
 	if (unlikely(r->ops->filter))
 		send_filtered(r, out, client);
 	else if (client)
 		rep_send_to(r, client, out->buf);
 	else
-		send_replicas(r, out->to, out->auth, out->buf);
+		send_replicas(r, out, out->to, out->buf);
 }

@@ -36,14 +36,9 @@ bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out)
 
 /* ---- writing records ------------------------------------------------------ */
 
-static u32 take_records(struct pbft_durable *d)
+u32 pbft_durable_take(struct pbft_durable *d)
 {
-	u32 n;
-
-	d->host.enter(d->host.arg);
-	n = pbft_output_queue_take(&d->outq, d->outs, PBFT_TAKE_MAX, &d->upto);
-	d->host.leave(d->host.arg);
-	return n;
+	return pbft_output_queue_take(&d->outq, d->outs, PBFT_TAKE_MAX, &d->upto);
 }
 
 static int append(struct pbft_durable *d, struct pbft_out *out)
@@ -66,7 +61,7 @@ int pbft_durable_append(struct pbft_durable *d)
 	u32 i, n;
 
 	do {
-		n = take_records(d);
+		n = d->host.take(d);
 		for (i = 0; i < n; i++) {
 			if (!err)
 				err = append(d, &d->outs[i]);

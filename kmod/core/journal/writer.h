@@ -23,11 +23,15 @@
 
 #define PBFT_TAKE_MAX	32	/* max. records dequeued while the host's lock is held */
 
+struct pbft_durable;
+
 struct pbft_durable_host {
 	/* Take the host's lock. Return the core, or NULL if it is no longer running. */
 	struct pbft_core *(*enter)(void *arg);
 	/* Carry out the core's outputs that may be released, and drop the lock. */
 	void (*leave)(void *arg);
+	/* Call pbft_durable_take() under the lock. That leaves no outputs to carry out. */
+	u32 (*take)(struct pbft_durable *d);
 	/* For tests: called with each replayed record before the core gets it. May be NULL. */
 	void (*replayed)(void *arg, const struct pbft_record *rec);
 	void *arg;
@@ -120,6 +124,8 @@ static inline bool pbft_durable_ready(const struct pbft_durable *d)
 bool pbft_durable_enqueue(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out);
 /* Dequeue the next output whose journal records are durable. Return false if there is none. */
 bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out);
+/* Move the next waiting records to d->outs, and return their number. */
+u32 pbft_durable_take(struct pbft_durable *d);
 /* Should the host call pbft_durable_flush() now? */
 static inline bool pbft_durable_flush_due(const struct pbft_durable *d)
 {

@@ -340,8 +340,7 @@ static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_
 	c->cnt.early += early;
 	pbft_q_add(s, &s->d, c->view, s->batch);
 	s->voted = true;
-	if (c->tentative.allowed)
-		pbft_trigger(c, PBFT_TRIGGER_VOTED);
+	c->tentative.deferred |= c->tentative.allowed;
 	pbft_persist(c, PBFT_REC_PRE_PREPARED, s->seq, c->view, &s->d, s->batch, NULL);
 	s->active = c->now;
 	if (pre_prepare)

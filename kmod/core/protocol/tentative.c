@@ -66,11 +66,6 @@ void pbft_tentative_next(struct pbft_core *c)
 	pbft_apply(c, PBFT_OUT_TENTATIVE, &a->head, &a->d, a->batch, a->at_vote ? 0 : s->p_at);
 }
 
-bool pbft_app_ahead(const struct pbft_core *c)
-{
-	return c->tentative.seq > c->prepared && !c->tentative.answered;
-}
-
 /*
  * A READ that arrived at the time @arrived must wait until the tentative batch commits. Without
  * tentative execution it would have been answered at once, unless it arrived before that batch and

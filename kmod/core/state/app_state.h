@@ -10,6 +10,7 @@
 struct pbft_tentative {
 	bool allowed;		/* the application can undo a batch */
 	bool at_vote;		/* it takes one that is not prepared */
+	bool deferred;		/* we have voted, and pbft_resume() is due */
 	u64 seq;		/* sequence number of the batch; 0: there is none */
 	struct pbft_digest d;
 	struct pbft_batch *batch;

@@ -58,7 +58,7 @@ struct pbft_out *pbft_emit(struct pbft_core *c, u8 type)
 	out->type = type;
 	out->auth = 0;
 	out->code = 0;
-	out->again = false;
+	out->last = PBFT_N_MAX - 1;
 	out->client = 0;
 	out->after = c->persists;
 	out->to = 0;
@@ -86,6 +86,8 @@ void pbft_send_after(struct pbft_core *c, u64 after, u64 to, u8 auth, struct pbf
 	out->after = after;
 	out->to = to;
 	out->buf = buf;
+	if (pbft_is_vote(out))
+		out->last = pbft_proposer(c, le64_to_cpu(((struct pbft_hdr *)buf->data)->seq));
 }
 
 void pbft_send(struct pbft_core *c, u64 to, u8 auth, struct pbft_buf *buf)

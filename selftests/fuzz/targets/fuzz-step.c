@@ -70,7 +70,7 @@ static void drain(struct step_run *r)
 	struct pbft_out out[16];
 	unsigned int n, i;
 
-	while ((n = pbft_ready(r->core, out, ARRAY_SIZE(out)))) {
+	while ((n = pbft_ready(r->core, out, ARRAY_SIZE(out))) || pbft_resume(r->core)) {
 		for (i = 0; i < n; i++) {
 			step_output(r, &out[i]);
 			pbft_out_release(&out[i]);

@@ -38,7 +38,7 @@ void rerun_triggers(struct sim_node *node)
 	struct pbft_core *c = node->core;
 	u32 i, done = c->out_len;
 
-	if (c->restoring || node->sim->now < node->nomem_until + 10 * SEC)
+	if (c->restoring || c->tentative.deferred || node->sim->now < node->nomem_until + 10 * SEC)
 		return;
 	c->triggers = BIT(PBFT_TRIGGER_MAX) - 1;
 	if (!c->claimed)

@@ -166,9 +166,7 @@ void disk_kick(struct sim_node *node)
 		return;
 	d->busy = true;
 	d->busy_since = sim->now;
-	d->appending = true;
 	err = pbft_durable_append(&d->durable);
-	d->appending = false;
 	if (err)
 		journal_failed(node, "append", err);
 	sim_event_add(sim, sim->now + prng_range(&sim->rng_disk, 20 * 1000,
@@ -180,20 +178,13 @@ static struct pbft_core *enter(void *arg)
 {
 	struct sim_node *node = arg;
 
-	if (!node->disk.appending)
-		replica_enter(node);
+	replica_enter(node);
 	return node->core;
 }
 
 static void leave(void *arg)
 {
-	struct sim_node *node = arg;
-
-	/*
-	 * Appending to the journal does not call the core, so there are no new outputs to execute.
-	 */
-	if (!node->disk.appending)
-		replica_leave(node);
+	replica_leave(arg);
 }
 
 void disk_synced(struct sim_node *node)
@@ -283,6 +274,7 @@ static void open_journal(struct sim_node *node, const struct pbft_config *cfg, c
 	d->durable.cfg = *cfg;
 	d->durable.host.enter = enter;
 	d->durable.host.leave = leave;
+	d->durable.host.take = pbft_durable_take;
 	d->durable.host.replayed = on_replayed;
 	d->durable.host.arg = node;
 	err = pbft_journal_open(&d->durable.journal, &node->sim->id, node->id, &io, d->size, 0,

@@ -29,7 +29,6 @@ struct sim_disk {
 	bool early;		/* a superblock was written before its frames were durable */
 	bool busy;		/* a sync is under way */
 	u64 busy_since;
-	bool appending;
 	u32 cut_in;		/* syncs until the power fails; 0: never */
 	bool is_stalled;	/* the disk is stalled: no write begins */
 	u64 synced;		/* end of the durable journal at the power cut */

@@ -5,6 +5,7 @@
  * replica has the same host, but its SENDs go through byz.c.
  */
 #include <stdlib.h>
+#include "core/send_order.h"
 #include "shared/inner.h"
 #include "../members/members.h"
 
@@ -126,8 +127,10 @@ static void do_send(struct sim_node *node, struct pbft_out *out)
 		send_one(node, out, out->client);
 		return;
 	}
-	for (; to; to &= to - 1)
-		send_one(node, out, __ffs64(to));
+	/* A scenario orders its packets itself, and lists their receivers by id. */
+	while (to)
+		send_one(node, out, pbft_next_receiver(&to, node->sim->plan.scripted ?
+							    PBFT_N_MAX - 1 : out->last));
 }
 
 static const char * const event_names[] = {
@@ -205,15 +208,17 @@ void replica_leave(struct sim_node *node)
 	app_settled(node);
 	if (!node->byz)
 		tables_look(node);
-	if (node->sim->plan.twice && !node->byz)
-		rerun_triggers(node);
-	while ((count = pbft_ready(node->core, outs, OUT_MAX))) {
-		for (i = 0; i < count; i++) {
-			sim_alloc.owner = 0;
-			take_out(node, &outs[i]);
+	do {
+		if (node->sim->plan.twice && !node->byz)
+			rerun_triggers(node);
+		while ((count = pbft_ready(node->core, outs, OUT_MAX))) {
+			for (i = 0; i < count; i++) {
+				sim_alloc.owner = 0;
+				take_out(node, &outs[i]);
+			}
+			replica_enter(node);
 		}
-		replica_enter(node);
-	}
+	} while (pbft_resume(node->core));
 	sim_alloc.owner = 0;
 	if (node->disk.on) {
 		replica_pass(node);

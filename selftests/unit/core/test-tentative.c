@@ -3,6 +3,7 @@
  * Tests tentative execution, in which the application executes a batch that is not yet
  * committed: when the core starts it, replies for it, makes it final, and undoes it.
  */
+#include "core/send_order.h"
 #include "../alloc.h"
 #include "../core-peers.h"
 #include "../tap.h"
@@ -116,6 +117,52 @@ static void test_late_answer(void)
 	peers_stop(&p);
 }
 
+static void test_vote_first(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+	u32 order = 0, tasks = 0;
+	struct pbft_out out;
+
+	start(0);
+	p.keep = true;
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
+	for (; pbft_ready(p.core, &out, 1); pbft_out_release(&out)) {
+		tasks += out.type == PBFT_OUT_TENTATIVE;
+		for (u64 to = pbft_is_vote(&out) ? out.to : 0; to;)
+			order = 10 * order + pbft_next_receiver(&to, out.last);
+	}
+	ok(order == 231, "our PREPARE goes to the proposer last");
+	ok(!tasks, "the call in which we vote has no task for the application");
+	ok(pbft_resume(p.core) && !pbft_resume(p.core), "one further call is due");
+	p.keep = false;
+	peers_drain(&p);
+	ok(p.out[PBFT_OUT_TENTATIVE] == 1, "that call passes the batch on");
+	peers_stop(&p);
+}
+
+static bool gathers(u64 seq, u64 committed, u64 *until)
+{
+	const struct pbft_vote_marks marks = { .committed = committed };
+	struct pbft_out out = { .buf = pbft_buf_alloc(sizeof(struct pbft_hdr)) };
+	bool result;
+
+	((struct pbft_hdr *)out.buf->data)->seq = cpu_to_le64(seq);
+	result = pbft_vote_gathers(&out, &marks, until);
+	pbft_out_release(&out);
+	return result;
+}
+
+static void test_gathering(void)
+{
+	const u64 last = 11 + PBFT_GATHER_BATCHES;
+	u64 until = 0;
+
+	ok(!gathers(10, 9, &until), "the vote for a lone batch leaves at once");
+	ok(gathers(11, 9, &until), "votes gather while two batches are in flight");
+	ok(gathers(last, last - 1, &until) && !gathers(last + 1, last, &until),
+	   "they go on doing so for a few lone batches");
+}
+
 /* The batch executes at our vote. It then prepares here if @prepares, or else only at the others. */
 static void test_at_vote(bool prepares)
 {
@@ -123,7 +170,7 @@ static void test_at_vote(bool prepares)
 
 	start(0);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
-	ok(p.out[PBFT_OUT_TENTATIVE] == 1 && pbft_app_ahead(p.core), "a batch executes at our vote");
+	ok(p.out[PBFT_OUT_TENTATIVE] == 1 && !p.sent[PBFT_COMMIT], "a batch executes at our vote");
 	ok(!execute(1) && !p.sent[PBFT_REPLY], "its reply is kept");
 	if (prepares) {
 		prepare(&b);
@@ -494,6 +541,8 @@ int main(void)
 	test_off();
 	test_kept();
 	test_late_answer();
+	test_vote_first();
+	test_gathering();
 	test_at_vote(true);
 	test_at_vote(false);
 	test_when_prepared();

@@ -81,6 +81,7 @@ static int up(bool async, const char **why)
 	memset(&d, 0, sizeof(d));
 	d.async = async;
 	d.host.enter = enter;
+	d.host.take = pbft_durable_take;
 	d.host.leave = leave;
 	rc = pbft_durable_open(&d, &p.cfg, &io, size, nonce, why);
 	if (rc)
