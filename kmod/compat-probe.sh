@@ -104,6 +104,15 @@ void f(struct eventfd_ctx *ctx)
 }
 END
 
+probe HAVE_HMAC_SHA256 <<END
+#include <crypto/sha2.h>
+void f(struct hmac_sha256_key *key, const u8 *raw);
+void f(struct hmac_sha256_key *key, const u8 *raw)
+{
+	hmac_sha256_preparekey(key, raw, 32);
+}
+END
+
 probe HAVE_EXTACK_BUFFER <<END
 #include <linux/netlink.h>
 char *f(struct netlink_ext_ack *e);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Computes MACs, either with our own SipHash or with an algorithm of the kernel's crypto API, which
- * takes one transform for each peer and direction. Keys are set up in advance, so that the data
- * path neither allocates nor sleeps.
+ * Computes MACs, with our own SipHash, the kernel's SHA-256 library, or an algorithm of its crypto
+ * API, which takes one transform for each peer and direction. Keys are set up in advance, so that
+ * the data path neither allocates nor sleeps.
  */
 #include <crypto/hash.h>
 #include <linux/err.h>
@@ -85,6 +85,11 @@ struct pbft_key *pbft_key_new(const char *mac, u8 id, const u8 *bytes)
 		pbft_siphash_key_set(&key->sip, bytes);
 		return key;
 	}
+	if (PBFT_SHA256_LIB && !strcmp(mac, "hmac(sha256)")) {
+		key->is_hmac = true;
+		hmac_sha256_preparekey(&key->hmac, bytes, PBFT_KEY_LEN);
+		return key;
+	}
 	key->tfm = tfm_new(mac, bytes);
 	if (!IS_ERR(key->tfm))
 		return key;
@@ -141,6 +146,13 @@ int pbft_mac(const struct pbft_key *key, const void *data, u32 len,
 {
 	BUILD_BUG_ON(PBFT_SIPHASH_LEN != PBFT_MAC_LEN);
 
+	if (PBFT_SHA256_LIB && key->is_hmac) {
+		u8 full[SHA256_DIGEST_SIZE];
+
+		hmac_sha256(&key->hmac, data, len, full);
+		memcpy(mac, full, PBFT_MAC_LEN);
+		return 0;
+	}
 	if (key->tfm)
 		return mac_by_tfm(key, data, len, mac);
 	pbft_siphash(&key->sip, data, len, mac);

@@ -7,6 +7,7 @@
 #include "core/base/types.h"
 #include "shared/siphash.h"
 #include "aead.h"
+#include "compat-sha256.h"
 
 #define PBFT_MAC_NAME_MAX	63
 #define PBFT_MAC_DEFAULT	PBFT_SIPHASH_NAME
@@ -16,8 +17,12 @@ struct crypto_shash;
 
 struct pbft_key {
 	u8 id;			/* key generation, as in the message header */
-	struct crypto_shash *tfm;	/* if NULL, the MAC is SipHash with the key @sip */
-	struct pbft_siphash_key sip;
+	bool is_hmac;		/* the MAC is that of the SHA-256 library, with the key @hmac */
+	struct crypto_shash *tfm;	/* else if NULL, the MAC is SipHash with the key @sip */
+	union {
+		struct hmac_sha256_key hmac;
+		struct pbft_siphash_key sip;
+	};
 	/* The encryption keys of the same direction and generation: see peer/traffic.h. */
 	struct pbft_traffic __rcu *traffic[PBFT_TRAFFIC_SLOTS];
 	struct rcu_work free_work;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * SHA-256 through the kernel's crypto API, which uses the processor's SHA instructions if there are
- * any. All callers share one transform, because an unkeyed transform has no state.
+ * SHA-256 with the processor's SHA instructions, if there are any. Older kernels offer those only
+ * through the crypto API. All callers share one transform, because an unkeyed one has no state.
  */
 #include <crypto/hash.h>
 #include <linux/bottom_half.h>
 #include <linux/err.h>
 #include "core/base/hash.h"
+#include "compat-sha256.h"
 #include "sha256.h"
 
 /* This bounds the time for which we turn bottom halves off: some 60 us without SHA instructions. */
@@ -38,8 +39,7 @@ static int hash_pieces(struct shash_desc *desc, const struct pbft_iov *iov, u8 *
 	return err;
 }
 
-void pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov,
-	       unsigned int cnt)
+static void hash_by_tfm(struct pbft_digest *out, const struct pbft_iov *iov, unsigned int cnt)
 {
 	SHASH_DESC_ON_STACK(desc, sha256_tfm);
 	unsigned int i;
@@ -57,8 +57,29 @@ void pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov,
 		memset(out, 0xff, sizeof(*out));
 }
 
+static void hash_by_library(struct pbft_digest *out, const struct pbft_iov *iov, unsigned int cnt)
+{
+	struct sha256_ctx ctx;
+
+	sha256_init(&ctx);
+	for (; cnt; cnt--, iov++)
+		for (size_t at = 0; at < iov->len; at += PIECE)
+			sha256_update(&ctx, iov->base + at, min_t(size_t, iov->len - at, PIECE));
+	sha256_final(&ctx, out->b);
+}
+
+void pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov, unsigned int cnt)
+{
+	if (PBFT_SHA256_LIB)
+		hash_by_library(out, iov, cnt);
+	else
+		hash_by_tfm(out, iov, cnt);
+}
+
 int pbft_hash_init(void)
 {
+	if (PBFT_SHA256_LIB)
+		return 0;
 	sha256_tfm = crypto_alloc_shash("sha256", 0, 0);
 	if (IS_ERR(sha256_tfm))
 		return PTR_ERR(sha256_tfm);
