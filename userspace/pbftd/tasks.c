@@ -18,6 +18,7 @@
 	TASK(scrub, VOTER), \
 	TASK(addresses, VOTER), \
 	TASK(file_watch, VOTER), \
+	TASK(journal_growth, VOTER), \
 	TASK(page_cache, VOTER), \
 	TASK(reload, MEMBER), \
 	TASK(reporter, MEMBER, .datagram = 17), \

@@ -159,7 +159,12 @@ mkdir "$T/small"
 mount -t tmpfs -o size=192k none "$T/small" || bail "no tmpfs"
 truncate -s 16M "$T/small/j"
 check "a replica is configured for a journal on a disk that is too small" kernel_setconf 1
-kernel_up 1 --journal "$T/small/j"
+check "a journal whose holes do not fit is refused" refused "all of its 16 MB" \
+	kernel_up 1 --journal "$T/small/j"
+mount -o remount,size=17M "$T/small"
+check "it is accepted when they fit" kernel_up 1 --journal "$T/small/j"
+# Take the space away again, as a file system does that copies on write.
+truncate -s 128k "$T/small/j" && truncate -s 16M "$T/small/j" && mount -o remount,size=192k "$T/small"
 start_daemon 1
 umount -l "$T/small"
 start_load four 103 300

@@ -47,6 +47,47 @@ static void test_undo(void)
 	unlink(path);
 }
 
+static bool has_hole(int fd)
+{
+	posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+	return lseek(fd, 0, SEEK_HOLE) != size_of(path);
+}
+
+static int reopen(int fd)
+{
+	enum pbft_journal_prior was;
+	char err[256];
+
+	close(fd);
+	return pbft_journal_file_open(path, PBFT_JOURNAL_MIN, &was, err, sizeof(err));
+}
+
+static void test_holes(void)
+{
+	static char text[1 << 20];
+	const off_t at = 5 * sizeof(text);
+	int fd = reopen(-1);
+
+	ok(fd >= 0 && !has_hole(fd), "a new journal has been written in full");
+	if (pwrite(fd, "kept", 4, at) != 4 || ftruncate(fd, 2 * PBFT_JOURNAL_MIN) ||
+	    fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, at) || !has_hole(fd))
+		abort();
+	fd = reopen(fd);
+	ok(fd >= 0 && !has_hole(fd), "opening a journal fills its holes");
+	ok(pread(fd, text, 4, at) == 4 && !strcmp(text, "kept"), "the data between them stay");
+	if (posix_fallocate(fd, 0, 2 * PBFT_JOURNAL_MIN + sizeof(text)) ||
+	    pread(fd, text, sizeof(text), 2 * PBFT_JOURNAL_MIN) != sizeof(text))
+		abort();
+	fd = reopen(fd);
+	ok(fd >= 0 && !has_hole(fd), "so it does with space from fallocate() that has been read");
+	if (pwrite(fd, "other", 5, 0) != 5 || ftruncate(fd, 3 * PBFT_JOURNAL_MIN))
+		abort();
+	fd = reopen(fd);
+	ok(fd >= 0 && has_hole(fd), "a file with other data keeps its holes");
+	close(fd);
+	unlink(path);
+}
+
 /*
  * Create a file that looks like a RAID member with mdadm's metadata 1.0, which is blank except at
  * its end.
@@ -91,6 +132,7 @@ int main(void)
 	}
 	snprintf(path, sizeof(path), "%s/journal", dir);
 	test_undo();
+	test_holes();
 	test_foreign();
 	rmdir(dir);
 	return done_testing();

@@ -55,6 +55,12 @@ int pbft_journal_file_undo(const char *path, enum pbft_journal_prior was);
  */
 int pbft_journal_file_open_ro(const char *path, char *err, size_t errlen);
 
+/*
+ * Write zeros into the holes and unwritten extents between the offsets @from and @size, and flush
+ * them. No replica may be using that range. Return: 0 or -errno.
+ */
+int pbft_journal_file_fill(int fd, u64 from, u64 size);
+
 /* Set *@bytes to the size of the file or block device. Return: 0 or -errno. */
 int pbft_journal_file_size(int fd, u64 *bytes);
 

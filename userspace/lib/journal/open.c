@@ -39,37 +39,35 @@ static int sync_dir(const char *path)
 	return rc;
 }
 
-/*
- * Fill a new journal with zeroes. The file system marks blocks from fallocate() as unwritten, and
- * the first write to each clears that mark. Without this step, every journal flush would also have
- * to flush metadata until the whole file had been written once.
- */
-static int write_zeroes(int fd, u64 size)
-{
-	static const u8 zeroes[64 << 10];
-	ssize_t n;
-
-	for (u64 at = 0; at < size; at += n) {
-		n = TEMP_FAILURE_RETRY(pwrite(fd, zeroes, min_t(u64, sizeof(zeroes), size - at), at));
-		if (n <= 0)
-			return n ? errno : ENOSPC;
-	}
-	return 0;
-}
-
 static int allocate(int fd, const char *path, u64 size, char *err, size_t errlen)
 {
-	errno = posix_fallocate(fd, 0, size) ?: write_zeroes(fd, size);
+	errno = posix_fallocate(fd, 0, size) ?: -pbft_journal_file_fill(fd, 0, size);
 	if (errno)
 		return failed(err, errlen, path, "cannot allocate the journal");
 	if (fsync(fd) || sync_dir(path))
 		return failed(err, errlen, path, "cannot make the new journal durable");
-	/*
-	 * Drop the zeroes from the page cache, because the large writes have left large folios
-	 * there, and a small write to the journal would later flush a whole folio.
-	 */
-	posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 	return 0;
+}
+
+/*
+ * Fill the holes that copying or enlarging has left in a journal. A file that is neither blank nor a
+ * journal stays as it is, because it may have been named by mistake.
+ */
+static int fill_holes(int fd, const char *path, const struct stat *st, char *err, size_t errlen)
+{
+	const struct pbft_journal_io io = pbft_journal_file_io_ro(&fd);
+	struct pbft_wire_id id;
+	const char *why;
+	u32 self;
+	int rc = pbft_journal_peek(&io, &id, &self, &why);
+
+	if (rc && rc != -ENODATA)
+		return 0;
+	rc = pbft_journal_file_fill(fd, 0, st->st_size);
+	if (rc)
+		snprintf(err, errlen, "%s: cannot allocate the journal: %s; the file has holes, and must have all of its %llu MB on the disk",
+			 path, strerror(-rc), (unsigned long long)st->st_size >> 20);
+	return rc;
 }
 
 /*
@@ -108,8 +106,8 @@ static int check_unused(int fd, const char *path, char *err, size_t errlen)
 }
 
 /*
- * Lock the journal file. If it is empty, because it is new or its creation was interrupted, also
- * allocate its space.
+ * Lock the journal file, and allocate its space. It is empty if it is new, or if its creation was
+ * interrupted.
  */
 static int prepare(int fd, const char *path, u64 size, bool created,
 		   enum pbft_journal_prior *was, char *err, size_t errlen)
@@ -128,8 +126,10 @@ static int prepare(int fd, const char *path, u64 size, bool created,
 			 "%s: the journal must be a regular file or a block device", path);
 		return -EINVAL;
 	}
-	if (S_ISBLK(st.st_mode) || st.st_size)
+	if (S_ISBLK(st.st_mode))
 		return check_unused(fd, path, err, errlen);
+	if (st.st_size)
+		return check_unused(fd, path, err, errlen) ?: fill_holes(fd, path, &st, err, errlen);
 	*was = created ? PBFT_JOURNAL_WAS_MISSING : PBFT_JOURNAL_WAS_EMPTY;
 	return allocate(fd, path, size, err, errlen);
 }
