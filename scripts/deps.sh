@@ -13,6 +13,7 @@
 #   alerts  Prometheus, for the test of the alerts; Debian also starts it as a service
 #   ssh     the client, and a library of the server, for the test of pbft-compare
 #   archives LMDB's tools, for the soak and the scripts in selftests/released
+#   filesystems the tools of XFS and Btrfs, for the test of journals there
 #   install what the tests of DKMS and package installation need
 #   deb     the tools that build Debian packages
 #   image   buildah, for `make image`
@@ -93,6 +94,7 @@ for group; do
 	redis) wanted="$wanted tcl dpkg-dev" ;;
 	alerts) wanted="$wanted prometheus" ;;
 	ssh) wanted="$wanted openssh-client libwrap0" ;;
+	filesystems) wanted="$wanted xfsprogs btrfs-progs" ;;
 	archives) wanted="$wanted lmdb-utils" ;;
 	install) wanted="$wanted $install $kmod" ;;
 	deb) wanted="$wanted $deb" ;;

@@ -5,10 +5,14 @@
  */
 #include <linux/file.h>
 #include <linux/fs.h>
+#include <linux/highmem.h>
 #include <linux/jiffies.h>
 #include <linux/list.h>
 #include <linux/mutex.h>
 #include <linux/sched/mm.h>
+#include <linux/uio.h>
+#include <linux/vmalloc.h>
+#include "core/journal/layout.h"
 #include "journal.h"
 
 /* Journal I/O that fails with -ENOMEM is retried for this long. */
@@ -103,6 +107,52 @@ static int file_io_sync(void *arg)
 	return err;
 }
 
+/* Write @len bytes as a file with O_DIRECT and O_DSYNC would. Return their number or -errno. */
+static ssize_t write_direct(struct pbft_disk *disk, loff_t pos, const u8 *buf, u32 len)
+{
+	const bool mapped = is_vmalloc_addr(buf);
+	struct bio_vec *vec = disk->pages;
+	struct file *file = disk->file;
+	struct iov_iter iter;
+	struct kiocb iocb;
+	ssize_t n;
+
+	BUILD_BUG_ON(ARRAY_SIZE(disk->pages) <= DIV_ROUND_UP(FRAME_MAX, PAGE_SIZE));
+	if (mapped)
+		flush_kernel_vmap_range((void *)buf, len);
+	for (u32 at = 0; at < len; at += vec++->bv_len) {
+		vec->bv_page = mapped ? vmalloc_to_page(buf + at) : virt_to_page(buf + at);
+		vec->bv_offset = offset_in_page(buf + at);
+		vec->bv_len = min_t(u32, len - at, PAGE_SIZE - vec->bv_offset);
+	}
+	iov_iter_bvec(&iter, WRITE, disk->pages, vec - disk->pages, len);
+	init_sync_kiocb(&iocb, file);
+	iocb.ki_pos = pos;
+	iocb.ki_flags = (iocb.ki_flags & ~IOCB_APPEND) | IOCB_DIRECT | IOCB_DSYNC;
+	/* vfs_iocb_iter_write() would wait for a frozen file system only since Linux 6.8. */
+	file_start_write(file);
+	n = file->f_op->write_iter(&iocb, &iter);
+	file_end_write(file);
+	return n;
+}
+
+static int file_io_write_durable(void *arg, u64 off, const void *buf, u32 len)
+{
+	struct pbft_disk *disk = arg;
+	ssize_t n = 0;
+
+	notify_monitor(disk->inst, pbft_monitor_flush_begin);
+	if (disk->direct)
+		n = write_direct(disk, off, buf, len);
+	if (n == -EINVAL)	/* the file needs a coarser alignment */
+		disk->direct = false;
+	/* A short write and a lack of memory also take the way through the page cache. */
+	if (n == -EINVAL || n == -ENOMEM || (n >= 0 && n < len))
+		n = transfer(disk, true, off, (void *)buf, len) ?: vfs_fsync(disk->file, 1);
+	notify_monitor(disk->inst, pbft_monitor_flush_end);
+	return min_t(ssize_t, n, 0);
+}
+
 /* ---- validation and exclusive use ----------------------------------------- */
 
 static int file_io_check(const struct file *file, const char **why)
@@ -153,9 +203,11 @@ int pbft_disk_file_open(struct pbft_disk *disk, struct file *file, struct pbft_j
 	err = file_io_claim(disk, file);
 	if (err)
 		return err;
+	disk->direct = file->f_mode & FMODE_CAN_ODIRECT && file->f_op->write_iter;
 	io->read = file_io_read;
 	io->write = file_io_write;
 	io->sync = file_io_sync;
+	io->write_durable = file_io_write_durable;
 	io->arg = disk;
 	return 0;
 }

@@ -3,7 +3,9 @@
 #ifndef PBFT_JOURNAL_JOURNAL_H
 #define PBFT_JOURNAL_JOURNAL_H
 
+#include <linux/bvec.h>
 #include "instance.h"
+#include "core/journal/record.h"
 #include "core/journal/writer.h"
 
 struct file;
@@ -22,6 +24,9 @@ struct pbft_disk {
 	bool old;
 	/* We have logged that the file was deleted. Only the work item uses this field. */
 	bool unlinked;
+	/* The pages of the frame that is being written directly, and whether the file allows that. */
+	struct bio_vec pages[PBFT_RECORD_MAX / PAGE_SIZE + 3];
+	bool direct;
 	struct work_struct work;
 	struct pbft_durable durable;
 };

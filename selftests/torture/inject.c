@@ -181,6 +181,13 @@ ssize_t pread(int fd, void *data, size_t len, off_t offset)
 	return REAL(pread)(fd, data, len, offset);
 }
 
+ssize_t pwritev2(int fd, const struct iovec *iov, int count, off_t offset, int flags)
+{
+	if (flags & RWF_DSYNC)
+		delay_flush();
+	return disk_fails(fd) ? -1 : REAL(pwritev2)(fd, iov, count, offset, flags);
+}
+
 int fsync(int fd)
 {
 	delay_flush();

@@ -69,7 +69,7 @@ static int m_sync(void *arg)
 	return failed ? -EIO : 0;
 }
 
-const struct pbft_journal_io file_io_io = { m_read, m_write, m_sync, NULL };
+const struct pbft_journal_io file_io_io = { .read = m_read, .write = m_write, .sync = m_sync };
 
 void file_io_begin(void)
 {

@@ -126,16 +126,16 @@ int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	int rc;
 
 	d->mode = cfg->journal_mode;
-	d->fd = cfg->journal_fd;
+	d->file.fd = cfg->journal_fd;
 	d->durable.async = d->mode == PBFT_JOURNAL_ASYNC;
 	d->durable.readable = PBFT_JOURNAL_LATEST;
 	d->durable.host.enter = enter;
 	d->durable.host.leave = leave;
 	d->durable.host.take = pbft_durable_take;
 	d->durable.host.arg = r;
-	io = pbft_journal_file_io(&d->fd);
+	io = pbft_journal_file_io_direct(&d->file);
 	*why = "cannot stat the journal";
-	rc = pbft_journal_file_size(d->fd, &bytes);
+	rc = pbft_journal_file_size(d->file.fd, &bytes);
 	if (rc)
 		return rc;
 	rc = random_nonce(nonce, why);
@@ -182,6 +182,7 @@ int pbft_replica_down(struct pbft_replica *r)
 void rep_disk_close(struct pbft_replica *r)
 {
 	pbft_worker_free(r->disk.worker);
+	pbft_journal_file_buffer(&r->disk.file);
 	if (r->disk.mode)
 		pbft_durable_close(&r->disk.durable);
 }

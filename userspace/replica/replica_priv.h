@@ -69,7 +69,7 @@ struct rep_tx {
 
 struct rep_disk {
 	u32 mode;		/* enum pbft_journal_mode; 0: there is no journal */
-	int fd;
+	struct pbft_journal_file file;
 	bool old;		/* our journal lacks votes that peers have received from us */
 	struct pbft_durable durable;
 	struct pbft_worker *worker;	/* syncs the journal; NULL: the event loop always does */

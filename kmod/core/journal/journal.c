@@ -39,7 +39,7 @@ u64 pbft_journal_need(const struct pbft_config *cfg)
 
 /* ---- appending records and writing frames --------------------------------- */
 
-int pbft_journal_flush(struct pbft_journal *j)
+static int write_frame(struct pbft_journal *j, bool durable)
 {
 	struct frame_disk *f = (void *)j->frame;
 	u32 len = ALIGN(j->used, PBFT_JOURNAL_BLOCK);
@@ -57,7 +57,7 @@ int pbft_journal_flush(struct pbft_journal *j)
 	memcpy(f->nonce, j->nonce, sizeof(f->nonce));
 	f->prev = j->chain;
 	pbft_frame_seal(j);
-	err = j->io.write(j->io.arg, place(j, pos), f, len);
+	err = (durable ? j->io.write_durable : j->io.write)(j->io.arg, place(j, pos), f, len);
 	if (err)
 		return err;
 	j->chain = f->digest;
@@ -65,7 +65,16 @@ int pbft_journal_flush(struct pbft_journal *j)
 	j->used = sizeof(*f);
 	j->stats.frames++;
 	j->stats.bytes += len;
+	if (durable) {
+		j->synced = j->end;
+		j->stats.syncs++;
+	}
 	return 0;
+}
+
+int pbft_journal_flush(struct pbft_journal *j)
+{
+	return write_frame(j, false);
 }
 
 /*
@@ -105,7 +114,8 @@ int pbft_journal_append(struct pbft_journal *j, const struct pbft_out *out)
 
 int pbft_journal_sync(struct pbft_journal *j)
 {
-	int err = pbft_journal_flush(j);
+	/* One request to the device is enough, unless earlier frames wait for a sync too. */
+	int err = write_frame(j, j->io.write_durable && j->synced == j->end);
 
 	if (err || j->synced == j->end)
 		return err;

@@ -48,6 +48,11 @@ struct pbft_journal_io {
 	int (*write)(void *arg, u64 off, const void *buf, u32 len);
 	int (*sync)(void *arg);		/* make all earlier writes durable */
 	void *arg;
+	/*
+	 * Write whole blocks from a buffer that begins at a block boundary, and make them durable.
+	 * That says nothing about earlier writes. May be NULL.
+	 */
+	int (*write_durable)(void *arg, u64 off, const void *buf, u32 len);
 };
 
 struct pbft_journal_stats {
@@ -60,6 +65,7 @@ struct pbft_journal_stats {
 
 struct pbft_journal {
 	struct pbft_journal_io io;
+	void *memory;		/* holds @frame, which begins at a block boundary, and @pieces */
 	struct pbft_wire_id id;
 	u32 self;
 	u32 version;

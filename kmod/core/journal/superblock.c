@@ -184,9 +184,11 @@ int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32
 	 */
 	j->size = ring_size(bytes);
 	*why = "no memory for the journal";
-	j->frame = kvzalloc(FRAME_MAX + FRAME_PIECES * sizeof(*j->pieces), GFP_KERNEL_ACCOUNT);
-	if (!j->frame)
+	j->memory = kvzalloc(PBFT_JOURNAL_BLOCK + FRAME_MAX + FRAME_PIECES * sizeof(*j->pieces),
+			     GFP_KERNEL_ACCOUNT);
+	if (!j->memory)
 		return -ENOMEM;
+	j->frame = (u8 *)ALIGN((unsigned long)j->memory, PBFT_JOURNAL_BLOCK);
 	j->pieces = (void *)(j->frame + FRAME_MAX);
 	return super_find(j, bytes, need, nonce, why);
 }
@@ -234,6 +236,7 @@ int pbft_journal_peek(const struct pbft_journal_io *io, struct pbft_wire_id *id,
 
 void pbft_journal_close(struct pbft_journal *j)
 {
-	kvfree(j->frame);
+	kvfree(j->memory);
+	j->memory = NULL;
 	j->frame = NULL;
 }

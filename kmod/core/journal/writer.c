@@ -69,7 +69,8 @@ int pbft_durable_append(struct pbft_durable *d)
 		}
 		cond_resched();
 	} while (!err && n == PBFT_TAKE_MAX);
-	return err ? err : pbft_journal_flush(&d->journal);
+	/* In synchronous mode, the sync writes the last frame. */
+	return err || !d->async ? err : pbft_journal_flush(&d->journal);
 }
 
 int pbft_durable_sync(struct pbft_durable *d)
@@ -214,6 +215,15 @@ static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
 	return record_io_error(d, d->device.write(d->device.arg, off, buf, len), false);
 }
 
+static int file_io_write_durable(void *arg, u64 off, const void *buf, u32 len)
+{
+	struct pbft_durable *d = arg;
+	const int err = d->device.write_durable(d->device.arg, off, buf, len);
+
+	/* A device's error would have come from the sync, and any other from the write. */
+	return record_io_error(d, err, err == -EIO);
+}
+
 static int file_io_sync(void *arg)
 {
 	struct pbft_durable *d = arg;
@@ -249,6 +259,7 @@ int pbft_durable_open(struct pbft_durable *d, const struct pbft_config *cfg,
 	struct pbft_wire_id id = { .cluster = cfg->cluster, .epoch = cfg->epoch, .n = cfg->n };
 	struct pbft_journal_io own = {
 		.read = file_io_read, .write = file_io_write, .sync = file_io_sync, .arg = d,
+		.write_durable = io->write_durable ? file_io_write_durable : NULL,
 	};
 	int err;
 

@@ -150,8 +150,8 @@ const char *pbft_durable_flush_end(struct pbft_durable *d, int err);
  * The steps of pbft_durable_flush(), for hosts that schedule them separately. The first two return
  * 0 or -errno.
  */
-int pbft_durable_append(struct pbft_durable *d);	/* write all waiting records */
-int pbft_durable_sync(struct pbft_durable *d);		/* make the written records durable */
+int pbft_durable_append(struct pbft_durable *d);	/* append all waiting records */
+int pbft_durable_sync(struct pbft_durable *d);		/* make those records durable */
 /* Release the queued outputs that were waiting for journal records to become durable. */
 void pbft_durable_release(struct pbft_durable *d);
 /* Start a compaction to free space in the journal. The next flush writes its records. */

@@ -223,16 +223,20 @@ static int settle(struct crash *c, const struct disklog_entry *e)
 	return 0;
 }
 
-/* A FUA write is durable at once, and supersedes cached writes to the same sector. */
-static void put_now(struct crash *c, u64 at, const u8 *data)
+/* The FUA write @e has completed, so its sectors leave the cache, and the others stay there. */
+static int settle_fua(struct crash *c, const struct disklog_entry *e)
 {
-	u64 i, kept = 0;
+	u64 kept = 0;
 
-	for (i = 0; i < c->count; i++)
-		if (c->late[i].at != at)
+	for (u64 i = 0; i < c->count; i++) {
+		if (c->base + c->late[i].at - e->at >= e->len)
 			c->late[kept++] = c->late[i];
+		else if (!c->ignores_flush || disklog_random(&c->random) & 1)
+			memcpy(c->device + c->late[i].at, c->late[i].new, DISK_SECTOR);
+	}
 	c->count = kept;
-	memcpy(c->device + at, data, DISK_SECTOR);
+	c->durable = evaluate(c);
+	return c->durable.rc ? report_error(c, e, &c->durable, "written with FUA") : 0;
 }
 
 static int put_late(struct crash *c, u64 at, const u8 *data)
@@ -262,9 +266,7 @@ static int take(struct crash *c, const struct disklog_entry *e)
 		any = 1;
 		if (disklog_read(&c->log, e, i, data, DISK_SECTOR))
 			return -1;
-		if (e->fua)
-			put_now(c, at - c->base, data);
-		else if (put_late(c, at - c->base, data))
+		if (put_late(c, at - c->base, data))
 			return -1;
 	}
 	return any;
@@ -311,6 +313,8 @@ static int walk(struct crash *c)
 			return -1;
 		any = take(c, &e);
 		if (any < 0 || (any && chosen(c, &e) && evaluate_all(c, &e)))
+			return -1;
+		if (any && e.fua && settle_fua(c, &e))
 			return -1;
 		c->writes += any;
 	}

@@ -77,8 +77,25 @@ static int disk_sync(void *arg)
 	return 0;
 }
 
+/* Only the sectors of this write leave the cache. */
+static int disk_write_durable(void *arg, u64 off, const void *buf, u32 len)
+{
+	struct sim_disk *d = arg;
+	const int err = disk_write(arg, off, buf, len);
+	u32 kept = 0;
+
+	if (err || (d->cut_in && !--d->cut_in))
+		return -EIO;
+	for (u32 i = 0; i < d->dirty_count; i++)
+		if (d->dirty[i].off - off >= len)
+			d->dirty[kept++] = d->dirty[i];
+	d->dirty_count = kept;
+	return 0;
+}
+
 static const struct pbft_journal_io disk_io = {
 	.read = disk_read, .write = disk_write, .sync = disk_sync,
+	.write_durable = disk_write_durable,
 };
 
 /* Keep a random subset of the unsynced sectors, or none, or all. */
@@ -155,7 +172,7 @@ static void journal_failed(struct sim_node *node, const char *what, int err)
 	sim_violation(node->sim, "journal: %s of replica %u fails with %d", what, node->id, err);
 }
 
-/* Write all queued records. disk_synced() continues when the sync completes. */
+/* Append all queued records. disk_synced() continues when the sync completes. */
 void disk_kick(struct sim_node *node)
 {
 	struct sim_disk *d = &node->disk;
@@ -339,6 +356,9 @@ void disk_stop(struct sim_node *node)
 	if (!d->on)
 		return;
 	d->synced = d->durable.journal.synced;
+	/* The frame of an unfinished sync was on its way, so any part of it may have arrived. */
+	if (d->busy && pbft_journal_flush(&d->durable.journal))
+		journal_failed(node, "write", -ENOSPC);
 	d->busy = false;
 	pbft_durable_close(&d->durable);
 	power_cut(d, &node->sim->rng_disk);

@@ -39,7 +39,7 @@ static int m_sync(void *arg)
 	return 0;
 }
 
-static const struct pbft_journal_io io = { m_read, m_write, m_sync, NULL };
+static const struct pbft_journal_io io = { .read = m_read, .write = m_write, .sync = m_sync };
 
 /* ---- a minimal host that writes the core's records to the journal ------------------ */
 

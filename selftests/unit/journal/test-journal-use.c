@@ -40,7 +40,7 @@ static int m_sync(void *arg)
 	return at_sync ? broken : 0;
 }
 
-static const struct pbft_journal_io io = { m_read, m_write, m_sync, NULL };
+static const struct pbft_journal_io io = { .read = m_read, .write = m_write, .sync = m_sync };
 
 static struct pbft_core *enter(void *arg)
 {

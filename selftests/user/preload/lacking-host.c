@@ -9,6 +9,7 @@
  * named quota.NAME is in the directory $QUOTA, writes to NAME fail with EDQUOT. Punching a hole
  * removes those files.
  * While the file $BROKEN_DISK exists, fdatasync() of $SLOW_FILE fails.
+ * A write with RWF_DSYNC counts as a call of fdatasync().
  * While the file $NO_TEXT exists, the last allocation of a memory stream fails.
  */
 #include <dlfcn.h>
@@ -85,7 +86,7 @@ static int is_slow(int fd)
 	return !only || (!fstat(fd, &a) && !stat(only, &b) && a.st_ino == b.st_ino);
 }
 
-int fdatasync(int fd)
+static bool flush_fails(int fd)
 {
 	const char *hangs = getenv("SLOW_DISK"), *fails = getenv("FLUSH_FAILS");
 	const char *broken = getenv("BROKEN_DISK");
@@ -96,9 +97,14 @@ int fdatasync(int fd)
 	if ((fails && __atomic_add_fetch(&calls, 1, __ATOMIC_RELAXED) >= atoi(fails)) ||
 	    (broken && is_slow(fd) && !access(broken, F_OK))) {
 		errno = EIO;
-		return -1;
+		return true;
 	}
-	return REAL(fdatasync)(fd);
+	return false;
+}
+
+int fdatasync(int fd)
+{
+	return flush_fails(fd) ? -1 : REAL(fdatasync)(fd);
 }
 
 static int exceeds_quota(int fd)
@@ -123,6 +129,13 @@ ssize_t pwrite(int fd, const void *data, size_t len, off_t at)
 ssize_t writev(int fd, const struct iovec *parts, int count)
 {
 	return exceeds_quota(fd) ? -1 : REAL(writev)(fd, parts, count);
+}
+
+ssize_t pwritev2(int fd, const struct iovec *parts, int count, off_t at, int flags)
+{
+	if (exceeds_quota(fd) || (flags & RWF_DSYNC && flush_fails(fd)))
+		return -1;
+	return REAL(pwritev2)(fd, parts, count, at, flags);
 }
 
 int fallocate(int fd, int mode, off_t at, off_t len)

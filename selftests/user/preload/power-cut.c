@@ -129,6 +129,17 @@ ssize_t pwrite(int fd, const void *data, size_t len, off_t at)
 	return len;
 }
 
+/* A write with RWF_DSYNC is durable by itself, and leaves the earlier ones in memory. */
+ssize_t pwritev2(int fd, const struct iovec *v, int count, off_t at, int flags)
+{
+	if (!(flags & RWF_DSYNC))
+		return pwrite(fd, v->iov_base, v->iov_len, at);
+	change();
+	if (is_volatile(fd))
+		usleep(1000);
+	return REAL(pwritev2)(fd, v, count, at, flags);
+}
+
 ssize_t pread(int fd, void *data, size_t len, off_t at)
 {
 	write_back(fd);

@@ -71,6 +71,19 @@ int pbft_journal_file_size(int fd, u64 *bytes);
 struct pbft_journal_io pbft_journal_file_io(const int *fd);
 struct pbft_journal_io pbft_journal_file_io_ro(const int *fd);
 
+struct pbft_journal_file {
+	int fd;
+	bool direct;		/* @fd has O_DIRECT now */
+	bool never_direct;	/* the file has refused that */
+};
+
+/*
+ * Return I/O operations on @f that include write_durable(). They change the flags of f->fd, which
+ * pbft_journal_file_buffer() restores.
+ */
+struct pbft_journal_io pbft_journal_file_io_direct(struct pbft_journal_file *f);
+void pbft_journal_file_buffer(struct pbft_journal_file *f);
+
 /* Convert between enum pbft_journal_mode and "none", "async", "sync". Parsing may give -EINVAL. */
 const char *pbft_journal_mode_name(u32 mode);
 int pbft_journal_mode_from_text(u32 *mode, const char *text);
