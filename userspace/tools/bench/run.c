@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/resource.h>
 
@@ -324,6 +325,8 @@ bool bench_run(struct bench *b)
 	}
 	sigaction(SIGINT, &sa, NULL);
 	sigaction(SIGTERM, &sa, NULL);
+	/* In an open loop, a late wake-up counts as latency, and the default allows 50 us. */
+	prctl(PR_SET_TIMERSLACK, 1ul);
 	b->phase = PHASE_WARMUP;
 	b->measure_start = now + b->cfg.warmup;
 	b->at_interval = U64_MAX;
