@@ -24,9 +24,6 @@ usage()
 	done
 }
 
-# The sectors that the disk of the current directory has written, for all programs
-sectors() { awk '{ print $7 }' "/sys/dev/block/$(stat -c %Hd:%Ld .)/stat" 2>/dev/null || echo 0; }
-
 # measure NAME ENDPOINT DISKS PID...: so many of the processes store data
 measure()
 {

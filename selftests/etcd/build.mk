@@ -11,11 +11,11 @@ demo-kubernetes:
 	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs) $(if $(VMS),modules)
 	PBFT_BIN=$(B)/bin selftests/etcd/kubernetes.sh $(if $(VMS),--vms)
 
-bench-etcd-scripts = $(or $(addprefix bench-,$(PARTS)),bench-requests bench-perf bench-kubernetes)
-## bench-etcd: compare the pbft-etcd gateway with etcd; PARTS names some of requests, perf, kubernetes
+bench-etcd-scripts = $(or $(addprefix bench-,$(PARTS)),bench-requests bench-perf bench-puts bench-kubernetes)
+## bench-etcd: compare pbft-etcd with etcd; PARTS names some of requests, perf, puts, kubernetes
 bench-etcd: bench-rival
-	$(foreach part,$(filter-out requests perf kubernetes,$(PARTS)),\
-		$(error bench-etcd has no part $(part), only requests, perf and kubernetes))
+	$(foreach part,$(filter-out requests perf puts kubernetes,$(PARTS)),\
+		$(error bench-etcd has no part $(part), only requests, perf, puts and kubernetes))
 	scripts/deps.sh build etcd peers
 	$(if $(filter bench-kubernetes,$(bench-etcd-scripts)),B=$(B) scripts/fetch-kubernetes)
 	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs)

@@ -52,6 +52,9 @@ start_joined()
 
 view_changes() { pbftctl show "$(db 1)" --json | sed -n 's/^ *"view": *\([0-9]*\).*/\1/p' | head -n 1; }
 
+# The sectors that the disk of the current directory has written, for all programs
+sectors() { awk '{ print $7 }' "/sys/dev/block/$(stat -c %Hd:%Ld .)/stat" 2>/dev/null || echo 0; }
+
 print_machine()
 {
 	echo "$("$peer_etcd" name), $("$USER_TEST/selftests/bench/processors.sh"), load $(cut -d ' ' -f 1 /proc/loadavg)"

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 
-// The load generator of bench-requests.sh, on etcd's Go client.
+// The load generator of bench-requests.sh and bench-puts.sh, on etcd's Go client.
 //
 //	load ENDPOINT put|get|watch|large|update|idle|deletion COUNT SECONDS
+//	load ENDPOINT fill COUNT PUTS
 //
 // put and get use COUNT connections, each with one request outstanding. watch has COUNT watchers
 // of one key on 10 connections, and measures from the start of a put to each event. It prints
@@ -10,7 +11,8 @@
 // 1 MB and a connection for each watcher. update changes one key by transactions, while COUNT lists
 // of 10 MB run on the same connection. idle has COUNT watchers of keys that nobody writes, on up to
 // 100 connections. deletion writes COUNT keys and deletes them with one request. It measures from
-// the start of that request to a watcher's last event.
+// the start of that request to a watcher's last event. fill is like put, but writes PUTS new random
+// keys with random values of 1 KB.
 package main
 
 import (
@@ -23,6 +25,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
@@ -68,6 +71,27 @@ func requests(clients []*clientv3.Client, put bool, end time.Time) (all []time.D
 				lock.Unlock()
 			}
 		}(client)
+	}
+	running.Wait()
+	return all
+}
+
+func fill(clients []*clientv3.Client, puts int) []time.Duration {
+	all := make([]time.Duration, puts)
+	var begun atomic.Int64
+	var running sync.WaitGroup
+	for i, client := range clients {
+		running.Add(1)
+		go func(client *clientv3.Client, random *rand.Rand) {
+			defer running.Done()
+			value := make([]byte, 1024)
+			for n := begun.Add(1); n <= int64(puts); n = begun.Add(1) {
+				random.Read(value)
+				start := time.Now()
+				must(client.Put(ctx, fmt.Sprintf("%016x", random.Uint64()), string(value)))
+				all[n-1] = time.Since(start)
+			}
+		}(client, rand.New(rand.NewSource(int64(i+1))))
 	}
 	running.Wait()
 	return all
@@ -178,6 +202,11 @@ func main() {
 		all = events(count, count, strings.Repeat("v", 1000000), duration)
 	case "deletion":
 		all = append(all, deletion(connect(2), count))
+	case "fill":
+		clients := connect(count)
+		start := time.Now()
+		all = fill(clients, must(strconv.Atoi(os.Args[4])))
+		duration = time.Since(start)
 	case "update":
 		all = updates(connect(1)[0], count, duration)
 	default:
