@@ -29,7 +29,7 @@ become()
 {
 	exec env --default-signal=INT "${program:-$bin/pbft-compare}" --dir "$disk" --port "$port" \
 		--journal-size 16M --set Window=16 --set CheckpointInterval=8 --set Timeout=10s \
-		--timeout 120 --rounds 1 --ops 20 --clients 1 --workloads put "$@" >out
+		--timeout 120 --rounds 1 --ops 20 --clients 1 --workloads put --rate 50% "$@" >out
 }
 
 compare() { (become "$@"); }

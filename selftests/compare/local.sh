@@ -47,6 +47,11 @@ refuses 'from 1 to 256' --clients 1,,2
 refuses 'not a time' --seconds nan
 refuses 'not a size' --journal-size 1e999
 refuses 'not put, get or miss' --workloads put,scan
+refuses '4 means 4 KB' --workloads 4096/0
+refuses 'not a size from 32B' --workloads put:1B
+refuses 'from 1 to 1000;' --rate 10%,0%
+refuses '"none" is not a directory' --output none/data
+refuses 'goes only with --output and --plot' --from .
 refuses 'no closing quotation' --via "'"
 refuses '"none" is not a directory' --plot none/plot.svg
 refuses 'absolute path' --dir here
@@ -85,13 +90,16 @@ check "and leaves nothing" nothing_left
 
 # ---- results
 check "compares, with the clients on a machine of their own" exits 0 'clusters are removed' \
-	compare $four --client e --rounds 2 --clients 1,65 --workloads put,miss --plot plot.svg
+	compare $four --client e --rounds 2 --clients 1,65 --workloads put,miss --plot plot.svg \
+	-o data
 check_is "the kinds take turns, also at going first" \
 	"$(sed -n 's/.*run .* of 24: .*, \(.\).*/\1/p' err | tr -d '\n')" kukukukukukuukukukukukuk
-check_is "each load has three figures, with ranges" \
-	"$(grep -Ec '^  (put|get of a new key), (1|65) clients?( +[0-9.]+ \([0-9.-]+\)){2}' out)" 12
-check_is "each workload has its processor time at one rate" \
-	"$(grep -Ec '^  (put|get of a new key), [0-9]+ a second( +[0-9.]+ \([0-9.-]+\)){2}' out)" 2
+check_is "each load has three figures, with intervals" \
+	"$(grep -Ec '^  (put|get of a new key), (1|65) clients?( +[0-9.]+ \(([0-9.-]+|wide)\)){2}' out)" 12
+check_is "each workload has two latencies at one rate" "$(sed '/^processor us/,$d' out |
+	grep -Ec '^  (put|get of a new key), [0-9]+ a second( +[0-9.]+ \(([0-9.-]+|wide)\)){2}')" 4
+check_is "and its processor time" "$(sed '1,/^processor us/d' out |
+	grep -Ec '^  (put|get of a new key), [0-9]+ a second( +[0-9.]+( \(([0-9.-]+|wide)\))?){2}')" 2
 check "several processes share the clients" grep -q -e '--clients 1[0-9][2-9]-165 ' arguments
 check_is "neither kind polls" \
 	"$(grep -e '^-i.*--spin 0 ' -e '^--userspace.*--busy-poll 0 ' arguments | tail -n 8 | cut -c 2 |
@@ -101,25 +109,60 @@ check_is "each machine has its round trip and flush" "$(grep -Ec '^  [abc] +[0-9
 check "the shared kernel is pointed out" grep -q 'share a kernel' out
 check_is "the plot has two curves for each load" "$(grep -c 'stroke-width="2"' plot.svg)" 8
 check "nothing is left" nothing_left
+
+# holds DIRECTORY EXPRESSION: the expression of Python must be true of that directory's JSON
+holds() { python3 -c "import json; globals().update(json.load(open('$1/results.json'))); assert $2"; }
+
+check "the data have each run, with all its operations in its histogram" holds data \
+	'complete and [sum(n for _, n in x["histogram_us"]) for x in runs] == [20] * 24'
+check "and the round trips" holds data 'len(probes) == 16 and all(x["round_trip_us"] for x in probes)'
+check "and the kernel, the release, the processor and the disk of each machine" holds data \
+	"[(x['linux'], x['release'], x['file_system'].split()[0], bool(x['processor'] and x['disk']))
+	for x in machines] == [('$(uname -r)', '$("$bin/pbftd" --version | cut -d ' ' -f 2-)',
+	'$(df --output=fstype "$disk" | tail -n 1)', True)] * 5"
+check "and the settings, also those of init" holds data \
+	'[setting["cluster"][x] for x in ("Window", "Encrypt")] == ["16", "yes"]'
+mv out measured && mkdir again && cp data/results.json only.json
+"$bin/pbft-compare" --from only.json -o again >out
+ok $? "the JSON alone gives the tables again"
+check "and they are the same" cmp measured out
+check "as are the picture and all other files" diff -r data again
+check "--plot has drawn that picture too" cmp plot.svg again/latency.svg
+refuses 'results of another comparison' -o data
+head -c 2000 only.json >cut.json
+check "damaged data are refused" exits 2 'cannot use cut.json' "$bin/pbft-compare" --from cut.json
+
 check "a plot that cannot be written has status 4" exits 4 'cannot write /dev/full' \
-	compare $four --plot /dev/full --spin 7 --rate 123
+	compare $four --plot /dev/full --spin 7 --rate 123,456 --workloads 4/0,0/4,get:2 -o sizes
 check_is "--spin reaches both kinds" "$(grep -Ec -e '--(spin|busy-poll) 7 ' arguments)" 8
 check "and is printed" grep -q 'both kinds poll for up to 7 us' out
-check_is "--rate reaches both kinds" "$(grep -c -e '--rate 123.000' arguments)" 2
+check_is "--rate reaches both kinds" "$(grep -c -e '--rate 123.000' arguments)" 6
+check_is "as do the sizes" "$(grep -o -e '-w 4096/0 ' -e '-w 0/4096 ' -e '--value-size 2048 ' arguments |
+	LC_ALL=C sort | uniq -c | xargs)" '2 --value-size 2048 6 -w 0/4096 6 -w 4096/0'
+check "which the data name in bytes" holds sizes \
+	'{(x["request_bytes"], x["reply_bytes"]) for x in runs} == {(4096, 0), (0, 4096), (0, 2048)}'
 check "and the tables are printed all the same" grep -q '^median latency' out
 check "the clients' machine is not in the processor time" grep -q 'mean of a, b, c\.$' out
 
 # ---- other ends
-begin $four --clients 2
+# The second load would take minutes.
+begin $four --clients 2 --ops 600 --rate 1 -o interrupted
+within 600 grep -q 'run 3 of' err || bail "the first load does not end"
 check "--clean succeeds beside a comparison" "$bin/pbft-compare" $four --dir "$disk" --clean
 check_is "and leaves its files alone" "$(find "$disk" -name kernel.pid | wc -l)" 4
 kill -INT "$pid"
 check "an interrupt ends it" ends 130 'clusters are removed'
 check "and leaves nothing" nothing_left
+check "but the tables of what it has measured" grep -q '^  repeated get, 2 clients' out
+check "and the data, with the reason" holds interrupted \
+	'not complete and len(runs) == 2 and notes[-1].endswith("interrupted")'
 
-begin $four
+begin $four --ops 600 --rate 1 -o killed
+within 600 grep -q 'run 3 of' err || bail "the first load does not end"
 kill -KILL "$pid"
 check "the machines clean up if pbft-compare is killed" within 120 nothing_left
+"$bin/pbft-compare" --from killed >out
+check "and its data so far can be used" grep -q '(ended early)' out
 
 begin $four
 kill -KILL "-$(cat via.b)"
@@ -131,6 +174,8 @@ begin $four
 within 120 grep -q -e '--ops 1000000000' arguments || bail "the clients do not start"
 set -- "$disk"/*/bench.1
 set -- "${1%/*}"
+check "the clients' timers have no slack, which would count as latency" \
+	within 120 grep -qx 1 "/proc/$(cat "$1/bench.1.pid")/timerslack_ns"
 kill -KILL "${1##*.}"
 check "a machine whose agent is killed is named" ends 1 'has not confirmed the removal'
 check "and still has its replicas" kill -0 "$(cat "$1/kernel.pid")"

@@ -45,12 +45,15 @@ before=$(state r0 r1 r2 r3)
 ok $? "the port of the existing replica is refused" "$out/err"
 check_is "and the checks have changed nothing" "$(state r0 r1 r2 r3)" "$before"
 
-(become --ops 40 --plot "$out/plot.svg")
+(become --ops 40 --rate 50%,90% -o "$out/data")
 ok $? "the comparison succeeds" "$out/err"
 diag "$(cat "$out/out")"
-check_is "each workload has four figures and their ratios" \
-	"$(grep -Ec ', (2 clients|[0-9]+ a second)( +[0-9.]+){2} +[0-9.-]+ +-$' "$out/out")" 12
-check_is "and two curves" "$(grep -c 'stroke-width="2"' "$out/plot.svg")" 6
+check_is "each of the six workloads has three figures and their ratios" \
+	"$(grep -Ec ', 2 clients( +[0-9.]+){2} +[0-9.-]+ +-$' "$out/out")" 18
+check_is "and two distributions" "$(grep -c 'stroke-width="2"' "$out/data/latency.svg")" 12
+check_is "and four curves against load" "$(grep -c 'stroke-width="1.5"' "$out/data/latency.svg")" 24
+check_is "the data name each machine's kernel and module" "$(grep -F ",$(on r0 'uname -r')," \
+	"$out/data/machines.csv" | grep -cF "$(on r0 'cat /sys/module/pbft/srcversion')")" 4
 check_is "the machines are as before" "$(state r0 r1 r2 r3)" "$before"
 
 : >"$out/err"

@@ -56,7 +56,7 @@ _pbft_arguments()
 # _pbft_settings TOOL [all]: print KEY= for each setting that a change can set, or for all
 _pbft_settings()
 {
-	"$1" help settings 2>/dev/null | awk -v all="${2-}" '/^  / { print $1 "="; next } NR > 1 && !all { exit }'
+	"${1%"${1##*/}"}pbftctl" help settings 2>/dev/null | awk -v all="${2-}" '/^  / { print $1 "="; next } NR > 1 && !all { exit }'
 }
 
 # _pbft_step TOOL WORD...: print the placeholder of the argument that follows these words of a
@@ -93,6 +93,7 @@ _pbft_meant()
 	VOTER | STANDBY | REPLICA) _pbft_nodes Machine "$@" ;;
 	SERVICE) printf '%s\n' mvcc kv redis ;;
 	MODE) printf '%s\n' sync async none ;;
+	LOADS) printf '%s\n' put get miss 0/0 4/0 0/4 ;;
 	W) printf '%s\n' put get mix ;;
 	ID*)
 		case "${1##*/} ${2-}" in

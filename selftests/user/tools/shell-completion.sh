@@ -10,7 +10,7 @@ make -s -C "$USER_TEST" install-system DESTDIR="$dir" PREFIX=/usr || bail "make 
 
 # Replace pbftctl with a mock that reports two kernel instances, red and blue.
 mkdir tools
-for tool in pbftd pbft-kv pbft-bench pbft-convert; do ln -s "$bin/$tool" tools; done
+for tool in pbftd pbft-kv pbft-bench pbft-convert pbft-compare; do ln -s "$bin/$tool" tools; done
 cat >tools/pbftctl <<END
 #!/bin/sh
 [ "\$*" = 'show --json' ] || exec "$bin/pbftctl" "\$@"
@@ -103,6 +103,10 @@ for shell in bash zsh; do
 	check "$shell: completes machines" gives 127.0.0.1 pbftctl apply -c cluster.conf remove ''
 	check "$shell: completes the options of pbft-convert" includes ' --rescue ' pbft-convert --
 	check "$shell: offers files as the arguments of pbft-convert" gives '' pbft-convert -c file ''
+	check "$shell: completes the options of pbft-compare" includes ' --from .* --output ' pbft-compare --
+	check "$shell: completes its workloads" gives '0/0 0/4 4/0 get miss put' pbft-compare --workloads ''
+	check "$shell: completes its settings" includes ' Window= ' pbft-compare --set ''
+	check "$shell: offers files for its data" gives '' pbft-compare --from ''
 	check "$shell: offers no words where a file name is expected" gives '' pbftctl check ''
 done
 shell=bash

@@ -21,7 +21,7 @@ reply() { printf '%s %s %s %s' "$mark" "$1" "$2" "$mark"; }
 
 identify()
 {
-	printf '%s\n' "$boot" "$instance" "$connection" "$(uname -r)" "$(nproc)"
+	printf '%s\n' "$boot" "$instance" "$connection" "$(nproc)"
 	if [ -d /var/lib/pbft ]; then echo /var/lib/pbft; else echo /var/lib; fi
 }
 
@@ -68,6 +68,45 @@ disk()
 	[ -d "$1" ] || fail "$1 is not a directory: choose another with --dir"
 	[ -w "$1" ] || fail "$1 is read-only: choose another directory with --dir"
 	stat -f -c '%T %a %S' "$1"
+}
+
+# field NAME: print the value of the input's first line "NAME: VALUE"
+field() { sed -n "s/^$1[[:space:]]*:[[:space:]]*//p" | head -n 1; }
+
+# Print the drives that hold a block device, which may be a partition, a volume or an array.
+drives()
+{
+	local path below
+
+	path=$(readlink -f "/sys/class/block/$1") && [ -d "$path" ] || return
+	[ ! -e "$path/partition" ] || path=${path%/*}
+	for below in "$path"/slaves/*; do drives "${below##*/}"; done
+	[ -z "$below" ] || return 0
+	printf '%s (%s, %s GB, %s) ' "${path##*/}" \
+		"$(cat "$path/device/model" || basename "$(readlink "$path/device/driver")")" \
+		$(($(<"$path/size") * 512 / 10 ** 9)) "$(<"$path/queue/write_cache")"
+}
+
+# Print lines NAME=VALUE for a Host of results.py. What the machine does not tell stays empty.
+describe()
+{
+	local source type options model
+
+	read -r source type _ <<<"$(df -PT . | tail -n 1)"
+	options=$(awk -v source="$source" '$1 == source { print $4; exit }' /proc/mounts)
+	# On arm64 only lscpu knows the name.
+	model=$(field 'model name' </proc/cpuinfo)
+	[ -n "$model" ] || model=$(lscpu | field 'Model name')
+	printf '%s\n' "release=$(pbftd --version | cut -d ' ' -f 2-)" \
+		"module=$(cat /sys/module/pbft/{version,srcversion} | tr '\n' ' ')" \
+		"linux=$(uname -r)" \
+		"system=$(sed -n 's/^PRETTY_NAME=//p' /etc/os-release | tr -d '"') $(uname -mv)" \
+		"processor=$model" \
+		"processor_features=$(field '\(flags\|Features\)' </proc/cpuinfo |
+			grep -owE 'aes|vaes|pclmulqdq|pmull|sha_ni|sha2|avx2|hypervisor' | tr '\n' ' ')" \
+		"memory=$(($(field MemTotal </proc/meminfo | tr -cd 0-9) / 1024)) MiB" \
+		"file_system=$type $options" \
+		"disk=$(drives "$(basename "$(readlink -f "$source")")" || echo "$source")"
 }
 
 # The reports are of interest also if they say that the cluster does not work.

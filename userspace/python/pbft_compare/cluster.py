@@ -4,6 +4,7 @@
 The clients' machine is its administrator. All paths are relative to the agents' directories.
 """
 import json
+import re
 import shlex
 import time
 from typing import Any
@@ -12,8 +13,8 @@ from .bench import FIRST_CLIENT, Demand, Outcome
 from .machines import Machines
 from .messages import Failure, progress
 from .remote import command
+from .results import KERNEL, KINDS
 
-KINDS = KERNEL, USERSPACE = "kernel", "userspace"
 CLIENTS_IN_CHANGE = 64
 
 
@@ -38,6 +39,12 @@ class Cluster:
         links = [m.link for m in self.machines.replicas]
         logs = self.links.each(links, "tail", "-n", 2, f"{self.kind}.log")
         return [f"{x.name}: {line}" for x, log in zip(links, logs) for line in log.splitlines()]
+
+    def settings(self) -> dict[str, str]:
+        """Return the section [Cluster] of the cluster file, except for this cluster's identity."""
+        section = self._admin("cat", self.conf[1]).partition("[Cluster]\n")[2].partition("\n[")[0]
+        return {key: value for key, value in re.findall(r"^(\w+) *= *(.*)$", section, re.M)
+                if key != "Id"}
 
     def start(self) -> None:
         replicas, bundle = self.machines.replicas, f"{self.kind}.bundle"
@@ -79,13 +86,12 @@ class Cluster:
             self._admin("pbftctl", "submit", "change", *self.login)
 
     def bench(self, demand: Demand) -> Outcome:
-        """Run pbft-bench. A warm-up's operations would be missing from its results."""
         commands = [command("pbft-bench", *self.conf, "--keys", ".", "--timeout",
-                            self.options.timeout, "--warmup", 0, "--json", "-", *options)
+                            self.options.timeout, "--json", "-", *options)
                     for options in demand.split(self.machines.processes)]
         return Outcome(json.loads(self.links.run(
             {self.machines.client.link: command("benches", *commands)},
-            demand.ops * self.options.timeout or demand.seconds)[0]))
+            demand.ops * self.options.timeout or demand.warmup + demand.seconds)[0]))
 
     def health(self) -> Any:
         """Return each replica's report. Fewer replicas would give other figures, so all must vote.
@@ -118,6 +124,6 @@ def set_up(machines: Machines) -> list[Cluster]:
         progress(f"waiting for the {cluster.kind} cluster")
         cluster.wait()
         cluster.register(steps.splitlines())
-        # Every client has been seen, and the key of the repeated get exists.
+        # Every client has been seen.
         cluster.bench(Demand(clients, "-w put --sequential", 4 * clients))
     return clusters

@@ -16,7 +16,6 @@ class Machine(NamedTuple):
     address: str
     boot: str       # the same on machines that share a kernel
     instance: str   # a name for its kernel replica
-    linux: str
     processors: int
     parent: str     # of its temporary directory
 
@@ -46,11 +45,11 @@ class Machines:
         self._problems = links.connect({x: options.reach(x) for x in [*given, options.client]})
         self.all = []
         for link, answer in zip(links.all, links.each(links.all, "identify")):
-            boot, instance, connection, linux, processors, parent = answer.splitlines()
+            boot, instance, connection, processors, parent = answer.splitlines()
             # SSH_CONNECTION has the machine's own address, also behind an alias or a cloud's NAT.
             reached = "".join(connection.split()[2:3]).removeprefix("::ffff:")
             address = given.get(link.name) or reached or host_name(link)
-            self.all.append(Machine(link, address, boot, instance, linux, int(processors),
+            self.all.append(Machine(link, address, boot, instance, int(processors),
                                     options.dir or parent))
         self.replicas = [m for m in self.all if m.link.name in given]
         # ssh reaches the machine on which we run at a loopback address, such as Debian's 127.0.1.1.

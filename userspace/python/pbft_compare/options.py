@@ -11,18 +11,18 @@ from fractions import Fraction
 from typing import Callable, NamedTuple, NoReturn, Optional
 
 from .messages import say
+from .workloads import DEFAULT, Workload, workload
 
 MACHINES_MAX = 64   # PBFT_N_MAX
 CLIENTS_MAX = 256
 NANOSECONDS = {"ns": 1, "us": 10**3, "\u00b5s": 10**3, "\u03bcs": 10**3, "ms": 10**6, "s": 10**9,
                "min": 60 * 10**9, "m": 60 * 10**9, "h": 3600 * 10**9, "d": 86400 * 10**9}
 BYTES = {"K": 2.0**10, "M": 2.0**20, "G": 2.0**30}
-# The title of each workload, and its options of pbft-bench. The module caches only the second.
-WORKLOADS = {"put": ("put", "-w put"),
-             "get": ("repeated get", "-w get --key-space 1"),
-             "miss": ("get of a new key", "-w get --key-space 1000000000")}
+RATES = "25%,50%,75%,90%"
+DATA = "results.json"
 HELP = """\
 usage: pbft-compare [OPTION...] MACHINE[=ADDRESS]...
+       pbft-compare --from DIR [-o DIR] [--plot FILE]
 
 Measure kernel and userspace replicas on four or more machines, in two temporary clusters.
 Each needs kpbft-tools, the module, and a login as root or with sudo, without a password.
@@ -31,14 +31,19 @@ ADDRESS is where the others reach it; default: where ssh has reached it, else it
       --via COMMAND        reach a machine by "COMMAND MACHINE sh" instead of ssh;
                            {} in COMMAND gives the machine another place
       --client MACHINE     run the clients there; default: on the last machine
-      --plot FILE          draw the distributions of the latencies, as SVG
-      --workloads LIST     any of put, get and miss; default put,get,miss
+  -o, --output DIR         save all rounds and histograms there as JSON and CSV, with
+                           the tables and the picture
+      --plot FILE          draw latency against load, and its distributions, as SVG
+      --from DIR           measure nothing, but use the data that -o has saved there
+      --workloads LOADS    any of put[:SIZE], get[:SIZE], miss, and REQUEST/REPLY, the
+                           sizes of an empty operation; a size is in KB, or in bytes as
+                           in 100B; default put,get,miss,0/0,4/0,0/4
       --clients LIST       numbers of concurrent clients; default 1,8,64
       --rounds N           run each load this often on each cluster; default 8
   -s, --seconds S          length of each run; default 2
   -n, --ops N              run this many operations instead
-      --rate N             compare processor time at N operations a second; default:
-                           half of the slower kind's throughput
+      --rate LIST          offered loads, in operations a second or in percent of the
+                           slower kind's throughput; default 25%,50%,75%,90%
       --spin USEC          both kinds' daemons poll this long before they sleep; default 0
       --port PORT          use this port and the next, for UDP and TCP; default 7100
       --dir DIR            keep the files below DIR on each machine; default:
@@ -60,17 +65,29 @@ class Target(NamedTuple):
     address: str    # empty unless the user gives one
 
 
+class Rate(NamedTuple):
+    amount: int
+    relative: bool  # @amount is in percent of a throughput
+
+    def of(self, throughput: float) -> int:
+        if not self.relative:
+            return self.amount
+        return max(1, int(float(f"{throughput * self.amount / 100:.2g}")))
+
+
 class Options(argparse.Namespace):
     machines: list[Target]
     via: list[str]
     client: str
     plot: Optional[str]
-    workloads: list[str]
+    output: Optional[str]
+    saved: Optional[str]
+    workloads: list[Workload]
     clients: list[int]
     rounds: int
     seconds: float
     ops: Optional[int]
-    rate: Optional[int]
+    rate: list[Rate]
     spin: int
     port: int
     dir: Optional[str]
@@ -78,6 +95,10 @@ class Options(argparse.Namespace):
     set: list[str]
     timeout: int
     clean: bool
+
+    def is_saved(self, path: str) -> bool:
+        """Tell whether this is the file that --from reads."""
+        return self.saved is not None and os.path.realpath(path) == os.path.realpath(self.saved)
 
     def reach(self, name: str) -> list[str]:
         """Return the command that runs its further arguments on a machine."""
@@ -171,9 +192,16 @@ def words(text: str) -> list[str]:
         refuse(text, f"a command: {str(e).lower()}")
 
 
-def workloads(text: str) -> list[str]:
-    return [name if name in WORKLOADS else refuse(name, "put, get or miss")
-            for name in dict.fromkeys(text.split(","))]
+def workloads(text: str) -> list[Workload]:
+    try:
+        return list(dict.fromkeys(map(workload, text.split(","))))
+    except ValueError as e:
+        raise argparse.ArgumentTypeError(e) from e
+
+
+def rates(text: str) -> list[Rate]:
+    return [Rate(number(1, 1000)(x[:-1]), True) if x.endswith("%") else
+            Rate(number(1, 10**7)(x), False) for x in dict.fromkeys(text.split(","))]
 
 
 def setting(text: str) -> str:
@@ -195,20 +223,56 @@ def output_file(text: str) -> str:
     return text
 
 
+def output_directory(text: str) -> str:
+    if os.path.isdir(text):
+        output_file(os.path.join(text, DATA))
+    elif not text or os.path.lexists(text.rstrip("/")):
+        refuse(text, "a directory")
+    else:
+        output_file(text.rstrip("/"))
+    return text
+
+
+def data_file(text: str) -> str:
+    return os.path.join(text, DATA) if os.path.isdir(text) else text
+
+
+def check_files(parser: Parser, options: Options) -> None:
+    if options.output and os.path.exists(data := os.path.join(options.output, DATA)):
+        if not options.is_saved(data):
+            parser.error(f"{options.output} has the results of another comparison: remove them, "
+                         "or choose another directory")
+    if options.plot and options.is_saved(options.plot):
+        parser.error("--plot would overwrite the data of --from")
+
+
+def check_machines(parser: Parser, options: Options) -> None:
+    names = [machine.name for machine in options.machines]
+    crash = "faultmodel=crash" in (x.lower().replace(" ", "") for x in options.set)
+    if not (1 if options.clean else 3 if crash else 4) <= len(names) <= MACHINES_MAX:
+        parser.error(f"a cluster needs 4 to {MACHINES_MAX} machines, or 3 with --set "
+                     f"FaultModel=crash, and you have named {len(names)}")
+    for name in names:
+        if names.count(name) > 1:
+            parser.error(f"the machine {name} is named twice")
+
+
 def parse(version: str) -> Options:
     parser = Parser(prog="pbft-compare")
     add = parser.add_argument
-    add("machines", nargs="+", type=target, metavar="MACHINE")
+    add("machines", nargs="*", type=target, metavar="MACHINE")
     add("--via", type=words, default="ssh -T -o BatchMode=yes")
     add("--client", type=machine_name)
     add("--plot", type=output_file)
-    add("--workloads", type=workloads, default=list(WORKLOADS))
+    add("-o", "--output", type=output_directory)
+    add("--from", dest="saved", type=data_file)
+    add("--workloads", type=workloads, default=DEFAULT)
     add("--clients", default="1,8,64",
         type=lambda text: sorted(set(map(number(1, CLIENTS_MAX), text.split(",")))))
     add("--rounds", "--r", type=number(1, 1000), default=8)     # --r does not abbreviate --rate
     add("-s", "--seconds", type=duration, default=2)
-    add("-n", "--ops", type=number(1, 10**9))
-    add("--rate", type=number(1, 10**7))
+    add("-n", "--ops", "--o", type=number(1, 10**9))            # nor --o --output
+    add("--rate", type=rates, default=RATES)
     add("--spin", type=microseconds, default=0)
     add("--port", type=number(1, 65534), default=7100)
     add("--dir", type=directory)
@@ -219,13 +283,14 @@ def parse(version: str) -> Options:
     add("-V", "--version", action="version", version=f"pbft-compare {version}")
     options = Options()
     parser.parse_intermixed_args(namespace=options)
-    names = [machine.name for machine in options.machines]
-    options.client = options.client or names[-1]
-    crash = "faultmodel=crash" in (x.lower().replace(" ", "") for x in options.set)
-    if not (1 if options.clean else 3 if crash else 4) <= len(names) <= MACHINES_MAX:
-        parser.error(f"a cluster needs 4 to {MACHINES_MAX} machines, or 3 with --set "
-                     f"FaultModel=crash, and you have named {len(names)}")
-    for name in names:
-        if names.count(name) > 1:
-            parser.error(f"the machine {name} is named twice")
+    check_files(parser, options)
+    if options.saved is None:
+        check_machines(parser, options)
+        options.client = options.client or options.machines[-1].name
+        return options
+    # An option for the measurement would be ignored, although it may look like a selection.
+    defaults = vars(parser.parse_args([]))
+    if any(value != defaults[name] for name, value in vars(options).items()
+           if name not in ("saved", "output", "plot")):
+        parser.error("--from measures nothing, so it goes only with --output and --plot")
     return options

@@ -14,9 +14,17 @@ def text(x: float, y: float, words: str, anchor: str = "start", size: int = 12) 
             f'{escape(printable(words))}</text>')
 
 
-def line(points: list[tuple[float, float]], colour: str = "#ddd", width: int = 1) -> str:
+def line(points: list[tuple[float, float]], colour: str = "#ddd", width: float = 1,
+         dashed: bool = False) -> str:
     places = " ".join(dict.fromkeys(f"{x:.1f},{y:.1f}" for x, y in points))
-    return f'<polyline points="{places}" fill="none" stroke="{colour}" stroke-width="{width}"/>'
+    dashes = ' stroke-dasharray="4 3"' if dashed else ""
+    return (f'<polyline points="{places}" fill="none" stroke="{colour}" stroke-width="{width}"'
+            f'{dashes}/>')
+
+
+def dot(x: float, y: float, colour: str, filled: bool = True) -> str:
+    return (f'<circle cx="{x:.1f}" cy="{y:.1f}" r="2.5" stroke="{colour}" '
+            f'fill="{colour if filled else "white"}"/>')
 
 
 def picture(width: int, height: int, title: str, subtitle: str, elements: list[str]) -> str:
