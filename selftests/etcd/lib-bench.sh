@@ -41,6 +41,9 @@ start_joined()
 		pbftctl join "$(bundle $n)" --userspace --dir "m$n" --run >"log.$n" 2>&1 &
 		echo $! >"pid.$n"
 		pids="$pids $!"
+	done
+	for n in 0 1 2 3; do
+		logs $n 'empty volume' || bail "replica $n does not start: $(tail -n 1 log.$n)"
 		ctl begin "$(db $n)" || bail "$(cat err)"
 	done
 	logs 1 'cluster version is now' || bail "the cluster does not start: $(tail -n 1 log.1)"
