@@ -117,8 +117,9 @@ def legend(results: Results) -> list[str]:
         [x.round_trip_us for x in results.probes if x.machine != results.setting.client_machine],
         [x.flush_us for x in results.probes]))
     return ["Against load, solid lines are the median and dashed ones the 99th percentile, with "
-            f"{CONFIDENCE:.0%} confidence intervals over the rounds. At a hollow point the cluster "
-            "has fallen behind. A/B is a request of A KB with a reply of B KB.",
+            f"{CONFIDENCE:.0%} confidence intervals over the rounds, cut at the panel's edge. At a "
+            "hollow point the cluster has fallen behind. A/B is a request of A KB with a reply of "
+            "B KB.",
             *hardware(results),
             f"A round trip takes {trip}, and a flush {flush}. Begun at {results.setting.started}."]
 
