@@ -105,7 +105,7 @@ for shell in bash zsh; do
 	check "$shell: offers files as the arguments of pbft-convert" gives '' pbft-convert -c file ''
 	check "$shell: completes the options of pbft-compare" includes ' --from .* --output ' pbft-compare --
 	check "$shell: completes its workloads" gives '0/0 0/4 4/0 get miss put' pbft-compare --workloads ''
-	check "$shell: completes its settings" includes ' Window= ' pbft-compare --set ''
+	check "$shell: completes its settings" includes ' Timeout= ' pbft-compare --set ''
 	check "$shell: offers files for its data" gives '' pbft-compare --from ''
 	check "$shell: offers no words where a file name is expected" gives '' pbftctl check ''
 done
