@@ -193,7 +193,7 @@ echo "building kernel $flavour (several minutes; log: $log)"
 targets='bzImage modules'
 [ $arch = x86 ] || targets='linux modules'
 # shellcheck disable=SC2086 # two words
-if ! nice -n 10 make -C "$source" O="$tree" ARCH=$arch -j"$(nproc)" \
+if ! nice -n 10 make -C "$source" O="$tree" ARCH=$arch CC=$cc HOSTCC=$cc -j"$(nproc)" \
 		KASAN_SANITIZE="$checked" KCSAN_SANITIZE="$checked" $targets >>"$log" 2>&1; then
 	grep -E 'error|Error' "$log" | head -n 20 >&2
 	die "kernel $flavour does not build: see $log"
