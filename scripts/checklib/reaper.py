@@ -3,14 +3,15 @@
 
 A parent is charged only the processor time of the children that it has waited for. This program
 adopts the command's orphans, such as daemons and VMs, so its own time includes theirs. It passes
-SIGTERM on to the command's process group, and lets that clean up. SIGHUP, or the end of its parent,
-kills the group.
+SIGTERM on to the command's process group and then to the orphans, and lets them clean up. SIGHUP,
+or the end of its parent, kills them.
 """
 import contextlib
 import ctypes
 import os
 import signal
 import sys
+import time
 
 PR_SET_PDEATHSIG = 1
 PR_SET_CHILD_SUBREAPER = 36
@@ -31,11 +32,11 @@ def main() -> int:
     # Python ignores two signals, and the command would inherit that.
     command = os.posix_spawnp(sys.argv[1], sys.argv[1:], os.environ, setpgroup=0,
                               setsigdef=(signal.SIGPIPE, signal.SIGXFSZ))
-    stopped = False
+    stopped = 0
 
     def stop(received: int, _: object) -> None:
         nonlocal stopped
-        stopped = True
+        stopped = received
         with contextlib.suppress(ProcessLookupError):
             os.killpg(command, signal.SIGTERM if received == signal.SIGTERM else signal.SIGKILL)
 
@@ -47,6 +48,15 @@ def main() -> int:
     with contextlib.suppress(ChildProcessError):
         while stopped:
             os.waitpid(-command, 0)
+    # The supervisor of a cluster of VMs has left the group, and so has a command under timeout(1).
+    told: set[int] = set()
+    with contextlib.suppress(ChildProcessError):
+        while stopped == signal.SIGTERM:
+            for pid in set(children()) - told:
+                os.kill(pid, signal.SIGTERM)
+                told.add(pid)
+            if not os.waitpid(-1, os.WNOHANG)[0]:
+                time.sleep(0.05)
     with contextlib.suppress(ChildProcessError):
         while True:
             if not os.waitpid(-1, os.WNOHANG)[0]:

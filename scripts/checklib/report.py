@@ -2,6 +2,7 @@
 """Judges the output of tests, and prints their results and costs."""
 import dataclasses
 import re
+import textwrap
 import time
 from pathlib import Path
 
@@ -89,6 +90,10 @@ class Report:
         if result.failed:
             for line in lines[-SHOWN:]:
                 print("   | " + line)
+            # Continuous integration keeps no files. Only the list of all tasks is too long to show.
+            for path in run.hangs():
+                text = path.read_text("utf-8", "replace").partition("sysrq: Show State")[0]
+                print(textwrap.indent(text, "   | "))
             print(f"     see {run.log}")
 
     def close(self, seconds: float) -> None:

@@ -6,6 +6,7 @@ are processors, or a processor has just been idle.
 """
 import dataclasses
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -19,7 +20,8 @@ MOST_TESTS = 5 * len(CPUS)
 MOST_VM_TESTS = 2 * len(CPUS)
 VM_TEST_MB = 4096       # no further test with VMs starts if less memory is available
 SAMPLE = 0.1            # seconds over which idleness is measured; the kernel counts hundredths
-GRACE = 20              # seconds between SIGTERM and SIGKILL for a test that must end
+# The seconds between SIGTERM and SIGKILL for a test that must end. They suffice to examine a VM.
+GRACE = 60
 REAPER = [sys.executable, "-IS", str(Path(__file__).with_name("reaper.py"))]
 
 
@@ -50,6 +52,10 @@ class Run:
     status: int = 0
     wall: float = 0
     cpu: float = 0
+
+    def hangs(self) -> list[Path]:
+        """Return the reports on the test's VMs that did not respond."""
+        return sorted(self.log.with_suffix(".hangs").glob("*"))
 
 
 def idle_seconds() -> float:
@@ -89,9 +95,12 @@ class Runner:
 
     def _start(self, test: Test) -> Run:
         path = self.logs / f"{test.name}.log"
+        hangs = path.with_suffix(".hangs").absolute()
+        shutil.rmtree(hangs, ignore_errors=True)
         with path.open("wb") as log:
             process = subprocess.Popen([*REAPER, *test.command], stdin=subprocess.DEVNULL,
-                                       stdout=log, stderr=log, start_new_session=True)
+                                       stdout=log, stderr=log, start_new_session=True,
+                                       env={**os.environ, "VM_HANGS": str(hangs)})
         return Run(test, path, process, time.monotonic())
 
     def _has_ended(self, run: Run) -> bool:
@@ -100,6 +109,9 @@ class Runner:
         if pid:
             run.status = run.process.returncode = os.waitstatus_to_exitcode(status)
             run.wall, run.cpu = now - run.began, usage.ru_utime + usage.ru_stime
+            # The test may have discarded what scripts/vm/vm said, or was no longer listening.
+            with run.log.open("a", encoding="utf-8") as log:
+                log.writelines(f"# a VM did not respond: see {path}\n" for path in run.hangs())
         elif run.stopped:
             if now > run.stopped + GRACE:
                 os.kill(run.process.pid, signal.SIGHUP)

@@ -19,7 +19,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP / "scripts/vm"))
-from vmlib import disk, qemu, splat                 # noqa: E402
+from vmlib import disk, hang, qemu, splat                 # noqa: E402
 from vmlib.common import helper, spawn              # noqa: E402
 from vmlib.kernel import Kernel                     # noqa: E402
 
@@ -70,7 +70,8 @@ class Machine:
         try:
             status, output = json.loads(self._answers.readline())
         except (OSError, ValueError):
-            raise Failure(f"{self.name} does not answer: {what}") from None
+            report = hang.examine(f"{self.name}.console", self.name)
+            raise Failure(f"{self.name} does not answer: {what}; {report}") from None
         if status:
             raise Failure(f"{self.name}: {what}: status {status}\n{output}")
         return str(output)

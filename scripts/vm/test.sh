@@ -6,6 +6,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 # Use a private cluster name, and an environment variable that identifies our processes.
 export VM_CLUSTER=test-$$ VM_TEST_MARK=mark-$$
 tmp=$(mktemp -d)
+export VM_HANGS=$tmp/hangs
 clusters=${VM_DIR:-$here/../../build/vm}/cluster
 # shellcheck source=selftests/tap.sh
 . "$here/../../selftests/tap.sh"

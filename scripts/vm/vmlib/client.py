@@ -14,7 +14,7 @@ import termios
 import time
 import tty
 
-from . import frames
+from . import frames, hang
 from .common import EX_DIED, EX_TIMEOUT, VM_DIR, VmError, say
 
 CLUSTER = os.path.join(VM_DIR, "cluster", os.environ.get("VM_CLUSTER") or "default")
@@ -152,15 +152,25 @@ class Exec:
                 self.take_input()
         return True
 
+    def give_up(self):
+        """Kill the command. If it does not end even then, its guest hangs."""
+        self.stdin = None
+        self.send(frames.pack(frames.KILL))
+        if not self.pump(time.monotonic() + KILL_GRACE):
+            console = os.path.join(CLUSTER, self.name + ".console")
+            report = hang.examine(console, self.name, last=False)
+            say(f"{self.name}: the VM does not answer; {report}")
+
     def run(self, timeout):
         """Returns the exit status."""
-        if not self.pump(time.monotonic() + timeout):
+        try:
+            ended = self.pump(time.monotonic() + timeout)
+        except SystemExit:
+            self.give_up()
+            raise
+        if not ended:
             say(f"{self.name}: timeout: not done after {timeout:g} s")
-            self.stdin = None
-            self.send(frames.pack(frames.KILL))
-            self.pump(time.monotonic() + KILL_GRACE)
-            if self.status is None and not self.gone:
-                say(f"{self.name}: the VM does not answer")
+            self.give_up()
             return EX_TIMEOUT
         self.sock.close()
         if self.status is not None:

@@ -10,7 +10,7 @@ import socket
 import sys
 import time
 
-from . import initramfs, qemu, splat, supervisor
+from . import hang, initramfs, qemu, splat, supervisor
 from .client import CLUSTER, connect, request, wait_ready
 from .common import EX_SPLAT, EX_TIMEOUT, Locked, VmError, helper, output_of, say, tool
 from .kernel import Kernel
@@ -73,7 +73,7 @@ def guest_command(kernel, opts, name, number):
         append += " vm.disk=/dev/vda"
     append += f" vm.mods={','.join(modules)} {opts.append}"
     initrd = os.path.abspath(os.path.join(CLUSTER, kernel.version + ".initrd"))
-    return qemu.command(kernel, initrd=initrd, console=name + ".console",
+    return qemu.command(kernel, initrd=initrd, console=log_path(name),
                         accel=qemu.choose_accel(kernel), smp=opts.smp, mem=opts.mem,
                         append=append, extra=extra)
 
@@ -176,7 +176,9 @@ def down():
         request(do="down")
     except VmError as err:
         say(str(err))
-    if wait_gone(pids, DOWN_TIMEOUT):
+    if wait_gone(pids, DOWN_TIMEOUT + supervisor.ANSWER_TIMEOUT + hang.LIMIT):
+        for line in tail(os.path.join(CLUSTER, "ended"))[1:]:
+            say(line)
         return 0
     if running_pid() == pid:
         say("the supervisor hangs: killing it")

@@ -8,8 +8,8 @@ import os
 import subprocess
 import tempfile
 
-from . import qemu, splat
-from .common import EX_DIED, EX_SPLAT, EX_TIMEOUT, VM_DIR, VmError, say, spawn, tool
+from . import hang, qemu, splat
+from .common import EX_DIED, EX_SPLAT, EX_TIMEOUT, VM_DIR, VmError, say, tool
 from .cpio import Archive
 from .initramfs import plain_module
 from .kernel import Kernel
@@ -68,13 +68,18 @@ def boot_in(where: str, opts: argparse.Namespace) -> int:
         mem=opts.mem, append=f"vm.init={opts.init} {opts.append}",
         extra=["-chardev", "stdio,id=port,signal=off", "-serial", "chardev:port",
                "-drive", f"file={os.path.abspath(opts.image)},if=virtio,format=raw,cache=unsafe"])
-    with spawn(argv, stdin=subprocess.DEVNULL) as proc:
+    with qemu.start(argv) as proc:
         try:
             proc.wait(opts.timeout)
         except subprocess.TimeoutExpired:
             say(f"timeout: not done after {opts.timeout:g} s")
+            say(hang.examine(console, "vm"))
             show(console)
             return EX_TIMEOUT
+        except SystemExit:
+            say(hang.examine(console, "vm"))
+            show(console)
+            raise
         finally:
             proc.kill()
     complaints = splat.find_in_file(console)

@@ -4,7 +4,8 @@
 import os
 import subprocess
 
-from .common import VM_DIR, VmError, die_with_parent, output_of, say, tool, write_atomic
+from . import hang
+from .common import VM_DIR, VmError, die_with_parent, output_of, say, spawn, tool, write_atomic
 from .cpio import Archive
 
 QEMU = os.environ.get("VM_QEMU") or "qemu-system-x86_64"
@@ -26,7 +27,7 @@ ARM64_CLEAN_EXIT = 0
 
 # loglevel=5 shows warnings, which is where WARN() and lockdep speak.
 APPEND = ("console=ttyS0 quiet loglevel=5 panic=-1 mitigations=off cryptomgr.notests "
-          "random.trust_cpu=on norandmaps rdinit=/init")
+          "random.trust_cpu=on norandmaps rdinit=/init " + hang.APPEND)
 # A vCPU of an emulated machine may wait long for its turn on a busy host, also
 # while the kernel tests whether timer interrupts arrive (and panics if they do not).
 APPEND_TCG = "no_timer_check rcupdate.rcu_cpu_stall_timeout=60 watchdog_thresh=60"
@@ -127,7 +128,12 @@ def command(kernel, *, initrd, console, accel, smp=1, mem=256, append="", extra=
             raise VmError("--icount hangs with more than one vCPU")
         argv += ICOUNT
         words.insert(1, "nokaslr")
-    argv += ["-kernel", kernel.image(), "-initrd", initrd,
-             "-chardev", f"file,id=console,path={console},append=on", "-serial", "chardev:console",
+    argv += ["-kernel", kernel.image(), "-initrd", initrd, *hang.qemu_options(console),
              *extra, "-append", " ".join(words)]
     return argv
+
+
+def start(argv, **kwargs):
+    """Start QEMU in a process group of its own. It then outlasts a signal to our group, so that we
+    can examine the guest before we end it."""
+    return spawn(argv, os.setpgrp, stdin=subprocess.DEVNULL, **kwargs)

@@ -3,13 +3,12 @@
 
 import os
 import shutil
-import subprocess
 import sys
 import tempfile
 import time
 
-from . import frames, initramfs, qemu, splat, uml
-from .common import EX_DIED, EX_SPLAT, EX_TIMEOUT, VM_DIR, VmError, say, spawn
+from . import frames, hang, initramfs, qemu, splat, uml
+from .common import EX_DIED, EX_SPLAT, EX_TIMEOUT, VM_DIR, VmError, say
 from .kernel import Kernel
 
 POLL = 0.02
@@ -47,7 +46,7 @@ class Output:
 def tail(path, lines=40):
     try:
         with open(path, encoding="utf-8", errors="replace") as text:
-            return text.read().replace("\r", "").rstrip("\n").split("\n")[-lines:]
+            return splat.unprompted(text.read())[-lines:]
     except FileNotFoundError:
         return []
 
@@ -117,7 +116,13 @@ class Machine:
         argv = qemu.command(kernel, initrd=initrd, console=self.console, accel=accel,
                             smp=opts.smp, mem=opts.mem, extra=extra, icount=opts.icount,
                             append=append)
-        self.proc = spawn(argv, cwd=where, stdin=subprocess.DEVNULL, stdout=stderr, stderr=stderr)
+        self.proc = qemu.start(argv, cwd=where, stdout=stderr, stderr=stderr)
+
+    def examine(self):
+        if self.is_uml:
+            say("User Mode Linux has no monitor, so the guest cannot be examined")
+        elif self.proc.poll() is None:
+            say(hang.examine(self.console, "vm"))
 
     def stop(self):
         self.proc.kill()
@@ -138,9 +143,12 @@ def run_in(where, opts):
             if opts.verbose:
                 shown += show_new(vm.console, shown)
         timed_out = vm.proc.poll() is None
+        if timed_out:
+            vm.examine()
     except SystemExit:
-        # A caller that has given up waiting terminates us. Only the console can say why the guest
-        # hangs, and it is deleted with the run's directory.
+        # A caller that has given up waiting terminates us. Only the guest can say why it hangs, and
+        # its console is deleted with the run's directory.
+        vm.examine()
         show_logs(opts, vm, clean=False)
         raise
     finally:

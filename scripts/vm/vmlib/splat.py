@@ -38,10 +38,20 @@ NOT_OURS = re.compile(r"BUG: KCSAN: ([^[]|\[bridge\])*$")
 
 CONTEXT_AFTER = 40
 
+# hang.py puts these lines around the stacks that it makes the kernel print.
+EXAMINATION_BEGINS = "--- the guest is examined ---"
+EXAMINATION_ENDS = "--- the examination has ended ---"
+
+
+def unprompted(log):
+    """The lines of a console log, except for those of examinations."""
+    log = re.sub(f"(?s)\n{EXAMINATION_BEGINS}.*?({EXAMINATION_ENDS}\n|$)", "", log)
+    return log.replace("\r", "").rstrip("\n").split("\n")
+
 
 def find(log):
     """Complaints in a console log: a list of excerpts, each a list of lines."""
-    lines = log.replace("\r", "").rstrip("\n").split("\n")
+    lines = unprompted(log)
     found = []
     end = 0
     for i, line in enumerate(lines):

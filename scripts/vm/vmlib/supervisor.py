@@ -9,7 +9,8 @@ have only one owner.
 
 It ends, and with it every child, when told to ("down"), when the cluster's life
 is over, or when it dies itself: the kernel then kills the children, and an alarm
-kills a supervisor that hangs.
+kills a supervisor that hangs. Before it ends a guest that does not answer, it
+examines it (hang.py).
 """
 
 import json
@@ -20,14 +21,16 @@ import socket
 import subprocess
 import time
 import traceback
+from concurrent.futures import ThreadPoolExecutor
 
-from . import frames
+from . import frames, hang
 from .common import spawn
 
 READ = 65536
 FAILED_BOOTS_MAX = 2        # boots that may fail before the guest is given up
 BACKLOG_MAX = 64 << 20      # output that one client may leave unread
-ALARM_GRACE = 15
+ANSWER_TIMEOUT = 5          # seconds for a guest to run "true" when the cluster ends
+ALARM_GRACE = 15 + ANSWER_TIMEOUT + hang.LIMIT
 
 
 class Connection:
@@ -111,6 +114,7 @@ class Guest:
         self.proc = None
         self.agent = None
         self.ready = False
+        self.probe = None       # the channel of a command that tests whether the guest answers
         self.failed_boots = 0
         self.started = 0
         self.why = "never started"
@@ -142,6 +146,8 @@ class Guest:
             if kind == frames.HELLO:
                 self.ready = True
                 continue
+            if kind == frames.EXIT and chan == self.probe:
+                self.probe = None
             client = self.channels.get(chan)
             if not client:
                 continue
@@ -163,6 +169,12 @@ class Guest:
     def to_agent(self, kind, payload, chan):
         if self.agent:
             self.agent.send(frames.pack(kind, payload, chan))
+
+    def send_probe(self):
+        self.probe = self.open_channel(None)
+        del self.channels[self.probe]
+        if self.ready:
+            self.agent.send(frames.pack_exec(["true"], chan=self.probe))
 
     def stop(self, why):
         """Power off, at once. Its clients learn of it by the end of their stream."""
@@ -293,6 +305,23 @@ class Supervisor:
             return {"error": f"unknown request {what}"}
         return {"ok": True}
 
+    def handle_events(self, timeout):
+        for key, mask in self.loop.select(timeout):
+            # An earlier event of this round may have closed the socket.
+            if key.fileobj.fileno() >= 0:
+                key.data(mask)
+
+    def hung_guests(self):
+        """Return the guests that are on, but do not run a command."""
+        guests = [guest for guest in self.guests.values() if guest.proc]
+        for guest in guests:
+            guest.send_probe()
+        deadline = time.monotonic() + ANSWER_TIMEOUT
+        while guests and time.monotonic() < deadline:
+            self.handle_events(0.1)
+            guests = [g for g in guests if g.probe and g.proc and g.proc.poll() is None]
+        return guests
+
     def serve(self):
         for guest in self.guests.values():
             guest.start()
@@ -301,23 +330,23 @@ class Supervisor:
             if left <= 0:
                 self.end("its lifetime was over")
                 break
-            for key, mask in self.loop.select(min(left, 5)):
-                # An earlier event of this round may have closed the socket.
-                if key.fileobj.fileno() >= 0:
-                    key.data(mask)
+            self.handle_events(min(left, 5))
             for guest in self.guests.values():
                 guest.check()
             if self.switch.poll() is not None:
                 self.end(f"the switch died, status {self.switch.returncode}")
 
     def finish(self):
+        with ThreadPoolExecutor(len(self.guests)) as pool:
+            reports = list(pool.map(lambda g: hang.examine(g.name + ".console", g.name),
+                                    self.hung_guests()))
+        with open("ended", "w", encoding="utf-8") as text:
+            print(self.why or "the supervisor failed", *reports, sep="\n", file=text)
         for guest in self.guests.values():
             guest.stop("cluster down")
         self.switch.kill()
         self.switch.wait()
         os.unlink("ctl")
-        with open("ended", "w", encoding="utf-8") as text:
-            text.write((self.why or "the supervisor failed") + "\n")
 
 
 def daemon(where, plan):
