@@ -28,6 +28,7 @@
 #include <linux/pbft.h>
 #include "core/core.h"
 #include "core/base/frag_pool.h"
+#include "lib/log.h"
 #include "core/health/monitor.h"
 #include "lib/compat.h"
 #include "lib/stats.h"
@@ -202,6 +203,7 @@ struct pbft_instance {
 	/* These exist only while the instance is up. */
 	struct socket __rcu *sock;
 	struct socket *closing;	/* our socket, between pbft_socket_hide() and pbft_socket_close() */
+	u32 ifindex;		/* the device, such as a VRF, that it was bound to; 0: none */
 	struct mem_cgroup *memcg;	/* of the process that brought the instance up */
 	void * __percpu *scratch;	/* per-CPU buffer for one received datagram */
 	u32 scratch_size;
@@ -255,6 +257,8 @@ struct pbft_instance {
 	u32 event_head, event_tail;
 	bool event_lost;	/* events were lost, and listeners are not notified yet */
 	struct work_struct event_work;
+
+	struct pbft_log log;	/* under @lock */
 };
 
 /* ---- instance/instance.c; all calls are under pbft_net.mutex, and may sleep ---- */
@@ -285,6 +289,7 @@ static inline struct pbft_nodes *pbft_instance_nodes(struct pbft_instance *inst)
 
 struct pbft_up {
 	bool genesis;
+	u32 ifindex;		/* the device to bind the socket to, or 0 */
 	u32 mode;		/* enum pbft_journal_mode */
 	struct file *journal;	/* the journal's file, or NULL; the caller keeps its reference */
 };

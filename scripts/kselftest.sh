@@ -45,6 +45,8 @@ lite) skips='no KCOV' ;;
 esac
 # The test quickstart.sh runs the commands on this page.
 page=Documentation/operate/by-hand.rst:/Documentation/operate/by-hand.rst
+# The kernels of scripts/kernels have no VRFs.
+[ -z "${FLAVOUR-}" ] || skips="$skips\|no VRF"
 settings="ALLOW_SKIP=\"$skips\""
 if [ -n "${FLAVOUR-}" ]; then
 	KVER=$(scripts/kernels/build.sh --version "$FLAVOUR") || exit 1

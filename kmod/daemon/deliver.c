@@ -17,7 +17,7 @@
  * from the queue. The code that clears it wakes the work item for the tasks queued meanwhile.
  *
  * READs and other daemons' datagrams (best_effort.c) never delay tasks. The notifications
- * PBFT_CMD_REVALIDATE and PBFT_CMD_REKEYED do not come from the core, and are sent at once.
+ * PBFT_CMD_REVALIDATE, PBFT_CMD_REKEYED and PBFT_CMD_LOG are not tasks, and are sent at once.
  *
  * A daemon may share a ring buffer with us. Tasks, READs and datagrams are then written to that
  * ring, under inst->lock. Only a task that is too large for the ring is sent to the socket, by the
@@ -290,7 +290,7 @@ static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 		ring_deliver(inst, true);
 	}
 	task = task_due(d) && (!d->ring || d->announced);
-	notification = take_notification(d);
+	notification = take_notification(d) ?: pbft_log_waits(&inst->log) ? PBFT_CMD_LOG : 0;
 	if (d->portid && !notification && !task_due(d))
 		skb = skb_dequeue(&d->peer_recv);
 	if (d->portid && (notification || task || skb)) {
@@ -412,6 +412,25 @@ static int deliver_notification(struct pbft_instance *inst, struct pbft_delivery
 	return err;
 }
 
+/* The line keeps waiting unless a socket has accepted it. Only the work item takes lines. */
+static int deliver_line(struct pbft_instance *inst, struct pbft_delivery *dv)
+{
+	struct pbft_line line;
+	u64 delivered;
+	int err;
+
+	spin_lock_bh(&inst->lock);
+	delivered = pbft_log_next(&inst->log, &line);
+	spin_unlock_bh(&inst->lock);
+	err = deliver(inst, dv, &(struct pbft_message){ .cmd = PBFT_CMD_LOG, .line = &line });
+	if (err)
+		return err;
+	spin_lock_bh(&inst->lock);
+	inst->log.delivered = delivered;
+	spin_unlock_bh(&inst->lock);
+	return 0;
+}
+
 void pbft_daemon_rekeyed(struct pbft_instance *inst)
 {
 	struct pbft_daemon *d = &inst->daemon;
@@ -480,13 +499,15 @@ static void deliver_work(struct work_struct *work)
 
 	mutex_lock(&inst->deliver_mutex);
 	while (!err && delivery_take(inst, &dv)) {
-		if (dv.notification)
+		if (dv.notification == PBFT_CMD_LOG)
+			err = deliver_line(inst, &dv);
+		else if (dv.notification)
 			err = deliver_notification(inst, &dv);
 		else
 			err = dv.skb ? deliver_datagram(inst, &dv) :
 				       deliver_task(inst, &dv);
 		sock_put(dv.sk);
-		if (!err)
+		if (!err && dv.notification != PBFT_CMD_LOG)
 			pbft_count(inst, PBFT_STAT_DAEMON_MESSAGES);
 		cond_resched();
 	}

@@ -19,8 +19,8 @@ struct pbft_delivery {
 	struct sock *sk;	/* holds a reference */
 	bool in_place;		/* sent from softirq, not by the work item */
 	/*
-	 * If this is not 0, it is the command to send instead of @task: PBFT_CMD_REVALIDATE or
-	 * PBFT_CMD_REKEYED.
+	 * If this is not 0, it is the command to send instead of @task: PBFT_CMD_REVALIDATE,
+	 * PBFT_CMD_REKEYED or PBFT_CMD_LOG.
 	 */
 	u8 notification;
 	struct pbft_task task;

@@ -135,6 +135,8 @@ size_t pbft_message_size(const struct pbft_message *m)
 		size += nla_total_size(sizeof(struct pbft_nl_request) + m->read->op_len);
 	if (m->data)
 		size += nla_total_size(sizeof(m->peer)) + nla_total_size(m->len);
+	if (m->line)
+		size += nla_total_size(sizeof(m->line->level)) + nla_total_size(PBFT_LINE_SIZE);
 	return size;
 }
 
@@ -153,6 +155,10 @@ u32 pbft_message_write(const struct pbft_instance *inst, const struct pbft_messa
 	if (m->data) {
 		attr_put(&at, PBFT_A_PEER_ID, &m->peer, sizeof(m->peer));
 		attr_put(&at, PBFT_A_DATA, m->data, m->len);
+	}
+	if (m->line) {
+		attr_put(&at, PBFT_A_LEVEL, &m->line->level, sizeof(m->line->level));
+		attr_put(&at, PBFT_A_TEXT, m->line->text, strlen(m->line->text) + 1);
 	}
 	nlh.nlmsg_len = at - place;
 	memcpy(place, &nlh, sizeof(nlh));

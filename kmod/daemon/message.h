@@ -24,7 +24,8 @@ static inline bool pbft_task_executes(const struct pbft_task *task)
 /* A message to the daemon. */
 struct pbft_message {
 	u8 cmd;
-	const struct pbft_task *task;	/* at most one of task, read and data is set */
+	const struct pbft_task *task;	/* at most one of task, line, read and data is set */
+	const struct pbft_line *line;
 	const struct pbft_read *read;
 	const void *data;		/* a datagram of @len bytes from the daemon of @peer */
 	u32 len, peer;

@@ -71,6 +71,7 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 	d->generation++;
 	WRITE_ONCE(d->portid, portid);
 	pbft_event_add(inst, core, PBFT_NL_EV_BOUND, 0);
+	pbft_log_wake(inst);
 	in_place = d->in_place;
 out:
 	pbft_unlock_and_act(inst);

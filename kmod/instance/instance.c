@@ -81,6 +81,7 @@ static void instance_init(struct pbft_instance *inst, struct net *net,
 	pbft_rekey_init(inst);
 	pbft_traffic_init(inst);
 	pbft_daemon_setup(inst);
+	pbft_log_init(&inst->log);
 }
 
 struct pbft_instance *pbft_instance_new(struct net *net, const char *name,
@@ -384,6 +385,7 @@ static int core_start(struct pbft_instance *inst, struct pbft_core *fresh)
 	inst->core = fresh;
 	pbft_vote_marks_get(fresh, &inst->vote_marks);
 	inst->stopped = false;
+	inst->log.events.accused = 0;
 	inst->armed = 0;
 	spin_unlock_bh(&inst->lock);
 
@@ -452,6 +454,7 @@ int pbft_instance_up(struct pbft_instance *inst, const struct pbft_up *up,
 	 */
 	pbft_disk_flush(inst);
 	pbft_nodes_reset_routes(pbft_instance_nodes(inst));
+	inst->ifindex = up->ifindex;
 	err = pbft_socket_open(inst, why);
 	if (err)
 		goto out_stop;

@@ -12,8 +12,6 @@
  * At shutdown the work item is cancelled after the last call into the core. The task that brings
  * the instance down then has exclusive use of the journal.
  */
-#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
-
 #include <linux/fs.h>
 #include <linux/ktime.h>
 #include <linux/mm.h>
@@ -28,8 +26,6 @@ void pbft_disk_outdated(struct pbft_instance *inst)
 {
 	if (inst->disk)
 		inst->disk->old = true;
-	pr_warn("instance %s: rollback detected: peers have seen votes that this replica has no record of; it does not vote until it can no longer contradict them\n",
-		inst->name);
 }
 
 void pbft_disk_kick(struct pbft_instance *inst)
@@ -99,9 +95,14 @@ int pbft_disk_replay(struct pbft_disk *disk, struct pbft_core *core,
 int pbft_disk_start(struct pbft_disk *disk, struct pbft_core *core,
 		    const char **why)
 {
+	struct pbft_instance *inst = disk->inst;
+
 	if (disk->durable.damage)
-		pr_warn("instance %s: damaged journal was reset (%s); this replica has lost its earlier votes, and does not vote until it can no longer contradict them\n",
-			disk->inst->name, disk->durable.damage);
+		pr_warn("instance %s: the journal is damaged: %s\n", inst->name,
+			disk->durable.damage);
+	spin_lock_bh(&inst->lock);
+	pbft_log_replay(&inst->log.events, disk->mode, disk->replayed, disk->durable.damage);
+	spin_unlock_bh(&inst->lock);
 	return pbft_durable_start(&disk->durable, core, why);
 }
 

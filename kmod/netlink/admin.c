@@ -67,6 +67,8 @@ static int do_up(struct sk_buff *skb, struct genl_info *info, struct pbft_instan
 	if (inst->up)
 		return pbft_refuse(info->extack, NULL, -EALREADY,
 				   "the instance is up already");
+	if (info->attrs[PBFT_A_IFINDEX])
+		up.ifindex = nla_get_u32(info->attrs[PBFT_A_IFINDEX]);
 	err = journal_get(info, &up);
 	if (err)
 		return err;

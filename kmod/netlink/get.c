@@ -37,6 +37,8 @@ static int instance_put(struct sk_buff *skb, struct pbft_instance *inst)
 	err = pbft_state_put(skb, inst, &state) ?:
 	      pbft_conf_put(skb, &inst->conf) ?:
 	      pbft_stats_put(skb, PBFT_A_COUNTER, inst->stats);
+	if (!err && core && inst->ifindex)
+		err = nla_put_u32(skb, PBFT_A_IFINDEX, inst->ifindex);
 	if (!err && core)
 		err = pbft_core_counters_put(skb, PBFT_A_COUNTER, &counters) ?:
 		      pbft_disk_put(skb, &disk);

@@ -50,11 +50,12 @@ const struct nla_policy pbft_del_policy[PBFT_A_NAME + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
 };
 
-const struct nla_policy pbft_up_policy[PBFT_A_JOURNAL_MODE + 1] = {
+const struct nla_policy pbft_up_policy[PBFT_A_IFINDEX + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
 	[PBFT_A_GENESIS] = { .type = NLA_FLAG },
 	[PBFT_A_JOURNAL_FD] = { .type = NLA_U32 },
 	[PBFT_A_JOURNAL_MODE] = NLA_POLICY_MAX(NLA_U32, 2),
+	[PBFT_A_IFINDEX] = { .type = NLA_U32 },
 };
 
 const struct nla_policy pbft_down_policy[PBFT_A_NAME + 1] = {

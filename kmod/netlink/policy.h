@@ -11,7 +11,7 @@ extern const struct nla_policy pbft_recovery_policy[PBFT_RECOVERY_A_REPAIRED + 1
 extern const struct nla_policy pbft_set_policy[PBFT_A_MAX + 1];
 extern const struct nla_policy pbft_get_policy[PBFT_A_NAME + 1];
 extern const struct nla_policy pbft_del_policy[PBFT_A_NAME + 1];
-extern const struct nla_policy pbft_up_policy[PBFT_A_JOURNAL_MODE + 1];
+extern const struct nla_policy pbft_up_policy[PBFT_A_IFINDEX + 1];
 extern const struct nla_policy pbft_down_policy[PBFT_A_NAME + 1];
 extern const struct nla_policy pbft_set_key_policy[PBFT_A_KEY_ID + 1];
 extern const struct nla_policy pbft_bind_policy[PBFT_A_AT_VOTE + 1];

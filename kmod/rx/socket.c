@@ -6,6 +6,8 @@
  */
 #include <linux/inet.h>
 #include <linux/udp.h>
+#include <net/addrconf.h>
+#include <net/route.h>
 #include "lib/compat.h"
 #include "receive.h"
 
@@ -20,16 +22,17 @@ static int encap_rcv(struct sock *sk, struct sk_buff *skb)
 	return 0;
 }
 
-static void port_cfg(struct udp_port_cfg *cfg, const union pbft_addr *listen)
+static void port_cfg(struct udp_port_cfg *cfg, const union pbft_addr *listen, u32 ifindex)
 {
 	memset(cfg, 0, sizeof(*cfg));
+	cfg->bind_ifindex = ifindex;
 	cfg->family = listen->family;
 	cfg->use_udp_checksums = true;
 #if IS_ENABLED(CONFIG_IPV6)
 	if (cfg->family == AF_INET6) {
 		cfg->local_ip6 = listen->in6.sin6_addr;
 		cfg->local_udp_port = listen->in6.sin6_port;
-		cfg->bind_ifindex = listen->in6.sin6_scope_id;
+		cfg->bind_ifindex = listen->in6.sin6_scope_id ?: ifindex;
 		cfg->use_udp6_tx_checksums = true;
 		cfg->use_udp6_rx_checksums = true;
 		cfg->ipv6_v6only = true;
@@ -40,8 +43,43 @@ static void port_cfg(struct udp_port_cfg *cfg, const union pbft_addr *listen)
 	cfg->local_udp_port = listen->in.sin_port;
 }
 
-static const char *open_error(int err)
+/* Is the address local in the VRF of @dev, or outside all VRFs if @dev belongs to none? */
+static bool is_local(struct net *net, const struct net_device *dev, const union pbft_addr *addr)
 {
+#if IS_ENABLED(CONFIG_IPV6)
+	if (addr->family == AF_INET6)
+		return ipv6_chk_addr(net, &addr->in6.sin6_addr, dev, 0);
+#endif
+	return inet_addr_type_dev_table(net, dev, addr->in.sin_addr.s_addr) == RTN_LOCAL;
+}
+
+/* The socket cannot bind to our address. Does this namespace have it in another routing domain? */
+static bool in_other_vrf(const struct pbft_instance *inst)
+{
+	struct net_device *dev;
+	bool found = false;
+
+	rcu_read_lock();
+	for_each_netdev_rcu(inst->net, dev)
+		if (inst->ifindex ? dev->ifindex != inst->ifindex && !netif_is_l3_slave(dev) :
+				    netif_is_l3_master(dev))
+			found |= is_local(inst->net, dev, &inst->conf.listen);
+	rcu_read_unlock();
+	return found;
+}
+
+static bool device_exists(struct net *net, u32 ifindex)
+{
+	struct net_device *dev = dev_get_by_index(net, ifindex);
+
+	dev_put(dev);
+	return dev;
+}
+
+static const char *open_error(const struct pbft_instance *inst, int err)
+{
+	if (err == -EADDRNOTAVAIL && in_other_vrf(inst))
+		return "the local replica's endpoint is in another VRF than this command: see ip-vrf(8)";
 	switch (err) {
 	case -EADDRINUSE:
 		return "the local replica's endpoint is in use by another socket";
@@ -69,10 +107,13 @@ int pbft_socket_open(struct pbft_instance *inst, const char **why)
 	struct socket *sock;
 	int err;
 
-	port_cfg(&port, &inst->conf.listen);
-	err = udp_sock_create(inst->net, &port, &sock);
+	port_cfg(&port, &inst->conf.listen, inst->ifindex);
+	if (inst->ifindex && !device_exists(inst->net, inst->ifindex))
+		err = -ENODEV;
+	else
+		err = udp_sock_create(inst->net, &port, &sock);
 	if (err) {
-		*why = open_error(err);
+		*why = open_error(inst, err);
 		return err;
 	}
 	sock->sk->sk_allocation = GFP_ATOMIC;

@@ -8,7 +8,6 @@
  */
 #include <linux/ktime.h>
 #include <linux/slab.h>
-#include "core/base/pace.h"
 #include "daemon/answer.h"
 #include "daemon/deliver.h"
 #include "daemon/ring.h"
@@ -110,13 +109,6 @@ static void log_mismatch(struct pbft_instance *inst, const struct pbft_core *cor
 			inst->name, d.peer, d.setting, d.theirs, d.ours);
 }
 
-static void log_replacement(struct pbft_instance *inst, const struct pbft_replacement *r)
-{
-	pr_warn_ratelimited("instance %s: " PBFT_REPLACEMENT_FORMAT "\n", inst->name, r->view,
-			    r->replica, pbft_slowness_text(r->cause), r->took / 1000,
-			    r->allowance / 1000);
-}
-
 static void handle_core_event(struct pbft_instance *inst, struct pbft_core *core,
 			      const struct pbft_out *out)
 {
@@ -126,11 +118,10 @@ static void handle_core_event(struct pbft_instance *inst, struct pbft_core *core
 		pbft_disk_outdated(inst);
 	pbft_monitor_event(inst->monitor, inst->now, out);
 	trace_pbft_event(inst, out->code, out->view, out->head.seq, out->client);
+	pbft_log_event(&inst->log.events, core, out);
 	if (out->code == PBFT_EV_DIFFERS)
 		log_mismatch(inst, core);
-	else if (out->code == PBFT_EV_SLOW)
-		log_replacement(inst, pbft_last_replacement(core));
-	else
+	else if (out->code != PBFT_EV_SLOW)
 		pbft_event_add(inst, core, pbft_event_of_core(out->code), out->client);
 }
 

@@ -121,6 +121,7 @@ static enum pbft_stat xmit4(struct pbft_instance *inst, struct sock *sk, struct 
 		.daddr = to->remote.in.sin_addr.s_addr,
 		.fl4_sport = from->sin_port,
 		.fl4_dport = to->remote.in.sin_port,
+		.flowi4_oif = inst->ifindex,
 		.flowi4_proto = IPPROTO_UDP,
 	};
 	struct rtable *rt;
@@ -145,7 +146,7 @@ static enum pbft_stat xmit6(struct pbft_instance *inst, struct sock *sk, struct 
 		.daddr = to->remote.in6.sin6_addr,
 		.fl6_sport = from->sin6_port,
 		.fl6_dport = to->remote.in6.sin6_port,
-		.flowi6_oif = to->remote.in6.sin6_scope_id,
+		.flowi6_oif = to->remote.in6.sin6_scope_id ?: inst->ifindex,
 		.flowi6_proto = IPPROTO_UDP,
 	};
 	struct dst_entry *dst;
@@ -153,7 +154,9 @@ static enum pbft_stat xmit6(struct pbft_instance *inst, struct sock *sk, struct 
 	dst = dst_cache_get_ip6(cache, &fl.saddr);
 	if (!dst) {
 		/* As in route4(), but an IPv6 route lookup does not check the source. */
-		if (ipv6_addr_any(&fl.saddr) && ipv6_chk_addr(inst->net, &to->local.in6, NULL, 0))
+		if (ipv6_addr_any(&fl.saddr) &&
+		    ipv6_chk_addr(inst->net, &to->local.in6,
+				  dev_get_by_index_rcu(inst->net, inst->ifindex), 0))
 			fl.saddr = to->local.in6;
 		security_sk_classify_flow(sk, flowi6_to_flowi_common(&fl));
 		dst = pbft_compat_route6(inst->net, sk, &fl);

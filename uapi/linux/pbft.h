@@ -9,10 +9,10 @@
  *
  * A daemon binds to an instance with PBFT_CMD_BIND and from then on receives, by unicast on the
  * socket that bound, PBFT_CMD_APPLY, PBFT_CMD_SNAPSHOT, PBFT_CMD_DISCARD, PBFT_CMD_FETCH_STATE,
- * PBFT_CMD_UNDO, PBFT_CMD_CONFIRM, PBFT_CMD_READ, PBFT_CMD_PEER_RECV, PBFT_CMD_REVALIDATE and
- * PBFT_CMD_REKEYED, and ignores commands that it does not know. It answers with PBFT_CMD_EXECUTED,
- * PBFT_CMD_CHECKPOINTED, PBFT_CMD_STATE_INSTALLED and PBFT_CMD_READ_DONE, and may report progress
- * with PBFT_CMD_FETCH_PROGRESS and PBFT_CMD_RECOVERY.
+ * PBFT_CMD_UNDO, PBFT_CMD_CONFIRM, PBFT_CMD_READ, PBFT_CMD_PEER_RECV, PBFT_CMD_REVALIDATE,
+ * PBFT_CMD_REKEYED and PBFT_CMD_LOG, and ignores commands that it does not know. It answers with
+ * PBFT_CMD_EXECUTED, PBFT_CMD_CHECKPOINTED, PBFT_CMD_STATE_INSTALLED and PBFT_CMD_READ_DONE, and
+ * may report progress with PBFT_CMD_FETCH_PROGRESS and PBFT_CMD_RECOVERY.
  * The binding ends with the socket, or when the instance goes down; the socket's next receive then
  * reports ENETDOWN.
  */
@@ -127,6 +127,8 @@ enum pbft_cmd {
 	PBFT_CMD_ANSWERS,
 	/* kernel to daemon: the last batch, PBFT_A_SEQ, which was tentative, is final */
 	PBFT_CMD_CONFIRM,
+	/* kernel to daemon: log the line PBFT_A_TEXT with the priority PBFT_A_LEVEL */
+	PBFT_CMD_LOG,
 
 	__PBFT_CMD_MAX,
 	PBFT_CMD_MAX = __PBFT_CMD_MAX - 1
@@ -301,6 +303,10 @@ enum pbft_attr {
 	 * PBFT_REST_SHARE_SHIFT. In BIND's reply it is 0, and says that the module takes it.
 	 */
 	PBFT_A_REST,
+	PBFT_A_LEVEL,		/* u32, LOG: a priority of syslog, from 3 (error) to 6 (info) */
+	PBFT_A_TEXT,		/* string, LOG: a line about the replica, without a newline */
+	/* u32, UP, and GET while up: the device, such as a VRF, to which the socket is bound */
+	PBFT_A_IFINDEX,
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1

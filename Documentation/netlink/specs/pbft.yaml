@@ -921,6 +921,18 @@ attribute-sets:
           are the number of that share, and the others the microseconds for which its requests
           are to wait. In the reply to bind it is 0, and says that the module takes it.
         multi-attr: true
+      -
+        name: level
+        type: u32
+        doc: The priority of a line, as in syslog, from 3 (error) to 6 (info).
+      -
+        name: text
+        type: string
+        doc: A line about the replica, without a newline.
+      -
+        name: ifindex
+        type: u32
+        doc: The device, such as a VRF, to which the replica's socket is bound.
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -1189,6 +1201,7 @@ operations:
             - encrypt
             - mac
             - public-key
+            - ifindex
             - journal
             - counter
             - replica
@@ -1219,6 +1232,7 @@ operations:
             - genesis
             - journal-fd
             - journal-mode
+            - ifindex
     -
       name: down
       doc: >-
@@ -1569,6 +1583,17 @@ operations:
       attribute-set: main
       event:
         attributes: *seq
+    -
+      name: log
+      doc: >-
+        A line for the daemon's log. The module keeps the last 32 lines until a daemon
+        has received them.
+      attribute-set: main
+      event:
+        attributes:
+          - id
+          - level
+          - text
 
 mcast-groups:
   list:

@@ -46,6 +46,7 @@ start_liar votes,pages
 start_cluster k k x k
 check "a kernel replica is ready" wait_until has 0 '^pbft_ready 1'
 check "it counts contradictory votes" wait_until counts_vote
+check "its daemon logs them" wait_until daemon_logged 0 'replica 2 has sent contradictory messages'
 check "it does not count them as wrong checkpoints" has 0 'peer="2",kind="checkpoint"} 0'
 check "its daemon counts forged pages" wait_until fetches_forged_page
 

@@ -89,5 +89,6 @@ goes_back 2 100
 check "a netlink event reports the rollback" grep -q "^forgot $NAME: " "$T/monitor.log"
 check "the kernel's log reports the rollback" \
 	kernel_logged 'rollback detected: peers have seen votes'
+check "so does the daemon's" wait_until daemon_logged 2 'rollback detected: peers have seen votes'
 goes_back 3 101
 check_is "the stored value survives the rollbacks" "$(kv get before)" one

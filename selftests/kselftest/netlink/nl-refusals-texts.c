@@ -44,6 +44,7 @@ static const struct {
 	{ "the instance is down", RACE },
 	{ "an earlier answer was lost: bind again", BATCHES },
 	{ "this replica cannot step down now", "depends on the peers: step_down.sh" },
+	{ "the local replica's endpoint is in another VRF *", "takes a VRF: vrf.sh" },
 	{ "the journal failed: *", DEVICE },
 	{ "the journal was written with a different *", RECORDS },
 	{ "it is down, but *", DEVICE },

@@ -19,6 +19,7 @@ check "the primary's datagrams are delayed" in_ns "$slow" tc qdisc add dev eth0 
 check "the backups replace it" wait_view $witness $((VIEW + 1))
 check "the counter shows that its slowness was the reason" wait_field $witness slow_proposers -ge 1
 check "the kernel's log names it" wait_until logged "$slow"
+check "so does a daemon's" wait_until grep -q "slow proposer of view [0-9]*, replica $slow:" "$T"/pbftd-*.log
 in_ns "$slow" tc qdisc del dev eth0 root
 check "doctor names it" wait_until diagnosed "$slow"
 check "the load ends without an error" end_long_load one

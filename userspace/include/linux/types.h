@@ -19,6 +19,7 @@ typedef int64_t s64;
 
 #ifndef __packed
 #define __packed __attribute__((packed))
+#define __printf(string, first) __attribute__((format(printf, string, first)))
 #endif
 #ifndef __aligned
 #define __aligned(x) __attribute__((aligned(x)))

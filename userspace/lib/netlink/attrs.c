@@ -71,6 +71,7 @@ static const struct field instance_fields[] = {
 	INSTANCE(PBFT_A_PUBLIC_KEY, F_BYTES, public_key),
 	INSTANCE(PBFT_A_SERVICE, F_U32, service),
 	INSTANCE(PBFT_A_NULL_REPLY, F_U32, null_reply),
+	INSTANCE(PBFT_A_IFINDEX, F_U32, ifindex),
 };
 
 #define RECOVERY(attr, kind, member) { attr, kind, \

@@ -2,6 +2,7 @@
 /* Netlink: the administrative commands. attrs.c encodes their attributes. */
 #include <errno.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "priv.h"
 
@@ -110,9 +111,24 @@ int pbft_nl_reload(struct pbft_nl *nl, const char *name)
 	return named_command(nl, PBFT_CMD_SET, name);
 }
 
+u32 pbft_own_ifindex(void)
+{
+	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	socklen_t len = sizeof(int);
+	int ifindex = 0;
+
+	if (fd < 0)
+		return 0;
+	getsockopt(fd, SOL_SOCKET, SO_BINDTOIFINDEX, &ifindex, &len);
+	close(fd);
+	return ifindex;
+}
+
 int pbft_nl_up(struct pbft_nl *nl, const char *name, const struct pbft_nl_up *up)
 {
 	struct nl_msg *msg = pbft_nl_named(nl, PBFT_CMD_UP, name);
+	const u32 ifindex = pbft_own_ifindex();
+	int rc;
 
 	if (!msg)
 		return -ENOMEM;
@@ -122,7 +138,12 @@ int pbft_nl_up(struct pbft_nl *nl, const char *name, const struct pbft_nl_up *up
 		nla_put_u32(msg, PBFT_A_JOURNAL_FD, up->journal_fd);
 		nla_put_u32(msg, PBFT_A_JOURNAL_MODE, up->journal_mode);
 	}
-	return pbft_nl_transact(nl, msg, NULL, NULL);
+	if (ifindex)
+		nla_put_u32(msg, PBFT_A_IFINDEX, ifindex);
+	rc = pbft_nl_transact(nl, msg, NULL, NULL);
+	if (rc == -EINVAL && ifindex && strstr(nl->error, NL_UNKNOWN_ATTRIBUTE))
+		pbft_nl_fail(nl, rc, "this module cannot run a replica in a VRF: load the module of this release");
+	return rc;
 }
 
 int pbft_nl_set_key(struct pbft_nl *nl, const char *name, u8 key_id)

@@ -236,6 +236,8 @@ struct daemon_attrs {
 	u8 digest[PBFT_DIGEST_LEN];
 	const void *data;
 	u32 data_len;
+	u32 level;
+	const char *text;
 	u32 n_ops;
 	struct pbft_nl_op ops[PBFT_BATCH_MAX];
 };
@@ -280,6 +282,11 @@ static bool get_attr(struct daemon_attrs *d, const struct nlattr *a)
 		d->data = nla_data(a);
 		d->data_len = nla_len(a);
 		return true;
+	case PBFT_A_LEVEL:
+		return pbft_nl_u32(a, &d->level);
+	case PBFT_A_TEXT:
+		d->text = nla_data(a);
+		return memchr(d->text, 0, nla_len(a));
 	case PBFT_A_REQUEST:
 		return get_request(d, a);
 	default:
@@ -295,6 +302,8 @@ static bool get_attrs(struct daemon_attrs *d, const struct nlmsghdr *nlh)
 	d->have = 0;
 	d->n_ops = 0;
 	d->proposed_time = 0;
+	d->level = 0;
+	d->text = NULL;
 	nl_for_each(a, nlh, rem) {
 		if (!get_attr(d, a))
 			return false;
@@ -322,6 +331,7 @@ static u64 required(u8 cmd)
 		return HAS(PBFT_A_ID) | HAS(PBFT_A_PEER_ID) | HAS(PBFT_A_DATA);
 	case PBFT_CMD_REVALIDATE:
 	case PBFT_CMD_REKEYED:
+	case PBFT_CMD_LOG:
 		return HAS(PBFT_A_ID);
 	case PBFT_CMD_READ:
 		return HAS(PBFT_A_ID) | HAS(PBFT_A_REQUEST);
@@ -385,6 +395,10 @@ static void call(struct dispatch *dp, u8 cmd, const struct daemon_attrs *d)
 	case PBFT_CMD_REKEYED:
 		if (ops->rekeyed)
 			ops->rekeyed(dp->arg, d->id);
+		break;
+	case PBFT_CMD_LOG:
+		if (ops->log && d->text)
+			ops->log(dp->arg, d->id, d->level, d->text);
 		break;
 	case PBFT_CMD_READ:
 		call_read(dp, d);

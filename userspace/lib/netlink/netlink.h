@@ -63,6 +63,9 @@ struct pbft_nl_up {
 	int journal_fd;			/* ignored if @journal_mode is none */
 };
 
+/* Return the device to which this process's sockets are bound, as by "ip vrf exec", or 0. */
+u32 pbft_own_ifindex(void);
+/* Start the replica. Its socket gets the device pbft_own_ifindex(). */
 int pbft_nl_up(struct pbft_nl *nl, const char *name, const struct pbft_nl_up *up);
 int pbft_nl_down(struct pbft_nl *nl, const char *name);
 /* Make the replica use key generation @key_id for its MACs from now on. */
@@ -158,6 +161,7 @@ struct pbft_nl_instance {
 	struct pbft_cluster cluster;	/* includes cfg.self and cfg.genesis */
 	u8 public_key[PBFT_PUBKEY_SIZE];
 	u32 service, null_reply;
+	u32 ifindex;			/* the device, such as a VRF, of its socket; 0: none */
 	struct pbft_nl_counters counters;
 	struct pbft_nl_journal journal;	/* valid only while the instance is up */
 	u32 n_peers;
@@ -311,6 +315,8 @@ struct pbft_nl_daemon_ops {
 			  u32 len);
 	void (*revalidate)(void *arg, u32 id);
 	void (*rekeyed)(void *arg, u32 id);
+	/* Log the line @text about the replica. @level is a priority of syslog. */
+	void (*log)(void *arg, u32 id, u32 level, const char *text);
 	/* The kernel rejected the answer @cmd with -errno @err and the message @text. */
 	void (*refused)(void *arg, u32 cmd, int err, const char *text);
 };

@@ -10,6 +10,7 @@
 #include "lib/log/log.h"
 #include "lib/util/spin.h"
 #include "gso.h"
+#include "outdated.h"
 
 /*
  * Maximum number of kernel messages to handle in one pass of the event loop before their results
@@ -29,7 +30,8 @@ struct kernel {
 	struct pbft_nl *admin;	/* second socket, for commands with a reply; opened on demand */
 	struct pbft_nl_bound bound;
 	struct pbft_spin spin;
-	bool no_ring_logged;
+	struct pbft_outdated_peers outdated;
+	bool no_ring_logged, vrf_logged;
 	bool has_read;		/* the last dispatch_tasks() has handled a READ */
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];
 	struct pbft_gso_queue gso_queue;
@@ -165,6 +167,11 @@ static void on_rekeyed(void *arg, u32 id)
 	pbft_app_rekeyed(((struct kernel *)arg)->b.app);
 }
 
+static void on_log(void *arg, u32 id, u32 level, const char *text)
+{
+	pbft_log(level >= LOG_ERR && level <= LOG_INFO ? level : LOG_NOTICE, "%s", text);
+}
+
 static void on_refused(void *arg, u32 cmd, int err, const char *text)
 {
 	struct kernel *k = arg;
@@ -199,10 +206,22 @@ static const struct pbft_nl_daemon_ops daemon_ops = {
 	.peer_recv = on_peer_recv,
 	.revalidate = on_revalidate,
 	.rekeyed = on_rekeyed,
+	.log = on_log,
 	.refused = on_refused,
 };
 
 /* ---- requests to the kernel module ------------------------------------------------ */
+
+static void check_vrf(struct kernel *k, const struct pbft_nl_instance *inst)
+{
+	if (k->vrf_logged || inst->st.state == PBFT_STATE_DOWN ||
+	    inst->ifindex == pbft_own_ifindex())
+		return;
+	k->vrf_logged = true;
+	pbft_log(LOG_WARNING,
+		 "instance %s is in another VRF than this daemon, whose own connections may not reach the cluster: start both under the same \"ip vrf exec\"",
+		 k->name);
+}
 
 /* Read the instance's identity and the settings that the application needs. */
 static int identify(struct kernel *k, struct pbft_backend *who, char *err,
@@ -216,6 +235,7 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 			 rc ? pbft_nl_error(k->nl) : "it does not exist");
 		return rc ? rc : -ENOENT;
 	}
+	check_vrf(k, inst);
 	who->cluster = inst->cluster.cfg.cluster;
 	who->epoch = inst->cluster.cfg.epoch;
 	who->self = inst->st.self;
@@ -627,10 +647,31 @@ static bool kernel_idle_wait(struct pbft_backend *b, int ms)
 	return pbft_nl_wait_ring(to_kernel(b)->nl, ms);
 }
 
+/* A peer whose keys the module lacks is outdated if it has used a later one than the first. */
+static void check_peer_keys(struct pbft_backend *b, u64 now)
+{
+	struct pbft_nl_instance *inst = b->stall_log.without_key ? kernel_instance(b) : NULL;
+	u8 generation[PBFT_N_MAX] = {};
+	u64 peers = 0;
+
+	for (u32 i = 0; inst && i < inst->n_peers; i++) {
+		const struct pbft_nl_peer *p = &inst->peers[i];
+
+		if (p->id < PBFT_N_MAX && p->key_id) {
+			peers |= b->stall_log.without_key & BIT_ULL(p->id);
+			generation[p->id] = p->key_id;
+		}
+	}
+	pbft_nl_instance_free(inst);
+	pbft_outdated_peers_tell(&to_kernel(b)->outdated, b->app, now, peers, generation);
+}
+
 static void kernel_tick(struct pbft_backend *b, u64 now)
 {
-	if (pbft_stall_log_tick(&b->stall_log, b, now))
-		b->mute = !b->stall_log.votes;
+	if (!pbft_stall_log_tick(&b->stall_log, b, now))
+		return;
+	b->mute = !b->stall_log.votes;
+	check_peer_keys(b, now);
 }
 
 static void kernel_close(struct pbft_backend *b)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The backend that hosts a replica in this process. */
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -10,6 +11,8 @@
 #include "lib/crypto/crypto.h"
 #include "lib/log/log.h"
 #include "lib/util/socket_buffers.h"
+
+#define KEY_CHECK_INTERVAL	(250 * NSEC_PER_MSEC)
 
 /* ---- callbacks from the replica ----------------------------------------------- */
 
@@ -64,17 +67,25 @@ static void on_peer_recv(void *arg, u32 peer, const void *data, u32 len)
 	pbft_app_peer_recv(((struct user *)arg)->b.app, peer, data, len);
 }
 
+__printf(3, 4)
+static void write_line(struct pbft_event_log *log, enum pbft_level level, const char *fmt, ...)
+{
+	char text[PBFT_LINE_SIZE];
+	va_list args;
+
+	va_start(args, fmt);
+	vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	pbft_log(level, "%s", text);
+}
+
 static void on_event(void *arg, const struct pbft_out *event)
 {
 	struct user *u = arg;
 
 	u->b.changed = true;
-	/*
-	 * pbft_replica_create() may report events after it has set u->replica but before it
-	 * returns. u->notify.replica is not set yet at that point, so set it here.
-	 */
-	u->notify.replica = u->replica;
-	pbft_notify_event(&u->notify, event);
+	/* pbft_replica_create() sets u->replica before it reports any event. */
+	pbft_log_event(&u->log, pbft_replica_core(u->replica), event);
 	if (event->code == PBFT_EV_BEHIND)
 		pbft_stall_log_behind(&u->b.stall_log, event->head.seq);
 	if (event->code == PBFT_EV_SYNCED)
@@ -265,15 +276,29 @@ static int user_poll(struct pbft_backend *b)
 	return n;
 }
 
+static void check_peer_keys(struct user *u, u64 now)
+{
+	struct pbft_replica_warnings signs;
+
+	if (now - u->keys_checked_at < KEY_CHECK_INTERVAL)
+		return;
+	u->keys_checked_at = now;
+	pbft_replica_warnings(u->replica, &signs);
+	pbft_outdated_peers_tell(&u->outdated, u->b.app, now, signs.outdated, signs.generation);
+}
+
 static void user_tick(struct pbft_backend *b, u64 now)
 {
-	pbft_notify_tick(&to_user(b)->notify, now, b->app);
+	check_peer_keys(to_user(b), now);
 	pbft_stall_log_tick(&b->stall_log, b, now);
 }
 
 static bool user_votes(struct pbft_backend *b)
 {
-	return pbft_notify_votes(&to_user(b)->notify);
+	struct pbft_status st;
+
+	pbft_replica_status(to_user(b)->replica, &st);
+	return !st.mute && !st.asking && !st.stopped;
 }
 
 static int user_leave(struct pbft_backend *b)
@@ -360,19 +385,6 @@ static int open_journal(struct user *u, const struct pbft_user_opts *opts,
 	return 0;
 }
 
-static void log_journal(const struct user *u)
-{
-	struct pbft_replica_journal j;
-
-	pbft_replica_journal(u->replica, &j);
-	if (!j.mode)
-		return;
-	pbft_log(LOG_INFO, "journal in mode %s: %llu records replayed",
-		 pbft_journal_mode_name(j.mode), (unsigned long long)j.replayed);
-	if (j.flags & PBFT_JF_DAMAGED)
-		pbft_log(LOG_WARNING, "the journal had lost records and was reset; this replica has lost its earlier votes, and does not vote until it can no longer contradict them");
-}
-
 int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *opts,
 		      const struct pbft_cluster *cluster, const u8 key[32],
 		      const struct sockaddr_storage *listen, char *err, size_t errlen)
@@ -387,6 +399,7 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 		.listen = listen,
 		.arg = u,
 	};
+	struct pbft_replica_journal j;
 	int rc;
 
 	if (!u) {
@@ -394,6 +407,7 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 		return -ENOMEM;
 	}
 	u->ops = replica_ops;
+	u->log.write = write_line;
 	u->opts = opts;
 	cfg.ops = &u->ops;
 	u->journal_fd = -1;
@@ -410,9 +424,9 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 		user_close(&u->b);
 		return rc;
 	}
-	u->notify.replica = u->replica;
 	u->b.short_buffers = pbft_socket_buffers_short(user_fd(&u->b), PBFT_SOCKET_BYTES, NULL, 0);
-	log_journal(u);
+	pbft_replica_journal(u->replica, &j);
+	pbft_log_replay(&u->log, j.mode, j.replayed, j.flags & PBFT_JF_DAMAGED);
 	u->b.stall_log.start = (struct pbft_start){ opts->genesis, u->journal };
 	u->b.ops = &user_ops;
 	u->b.cluster = u->cluster->cfg.cluster;

@@ -6,7 +6,9 @@
 #include "pbftd/app/app.h"
 #include "lib/journal/file.h"
 #include "lib/netlink/netlink.h"
-#include "user_events.h"
+#include "replica/replica.h"
+#include "shared/event_log.h"
+#include "outdated.h"
 
 struct user {
 	struct pbft_backend b;
@@ -15,7 +17,9 @@ struct user {
 	struct pbft_replica_ops ops;
 	struct pbft_replica *replica;
 	struct pbft_replica_stats stats;
-	struct pbft_notify notify;
+	struct pbft_event_log log;
+	struct pbft_outdated_peers outdated;
+	u64 keys_checked_at;
 	int journal_fd;
 	const char *journal;
 	enum pbft_journal_prior journal_was;

@@ -73,6 +73,23 @@ static void log_reason(struct pbft_stall_log *t, const struct pbft_diagnosis *wh
 		pbft_log(LOG_WARNING, "%s", why->text);
 }
 
+static void log_stable(struct pbft_stall_log *t, u64 seq)
+{
+	if (seq != t->stable)
+		pbft_log(LOG_DEBUG, "checkpoint %llu is stable", (unsigned long long)seq);
+	t->stable = seq;
+}
+
+static u64 peers_without_key(const struct pbft_health_query *s)
+{
+	u64 peers = 0;
+
+	for (u32 i = 0; i < s->n; i++)
+		if (s->seen[i].is.refused == PBFT_DROP_KEY && !pbft_health_receives(s, s->self, i))
+			peers |= BIT_ULL(i);
+	return peers;
+}
+
 bool pbft_stall_log_tick(struct pbft_stall_log *t, struct pbft_backend *b, u64 now)
 {
 	const u64 interval = pbft_health_interval(b->schedule.n);
@@ -96,6 +113,8 @@ bool pbft_stall_log_tick(struct pbft_stall_log *t, struct pbft_backend *b, u64 n
 		t->asked_at = now;
 	pbft_diagnosis(&s, &t->start, &why);
 	t->votes = pbft_reports_flag(&s, s.self, PBFT_RPF_VOTES);
+	t->without_key = peers_without_key(&s);
+	log_stable(t, REPORTED(&s, s.self, h));
 	t->query_often = why.kind || why.differs[0] || REPORTED(&s, s.self, refused) ||
 			 t->ignored || now - t->began < FIRST_QUERIES * interval;
 	if (pbft_reports_flag(&s, s.self, PBFT_RPF_STOPPED)) {

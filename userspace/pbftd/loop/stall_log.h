@@ -27,6 +27,8 @@ struct pbft_stall_log {
 	/* When the last state transfer ended. It is reset to 0 once "caught up" is logged. */
 	u64 synced_at;
 	u64 target;
+	u64 stable;		/* the stable checkpoint at the last check */
+	u64 without_key;	/* the peers from which only messages under an unknown key arrive */
 };
 
 /*
