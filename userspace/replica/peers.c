@@ -301,7 +301,6 @@ static void check_outdated_key(struct pbft_replica *r, struct rep_peer *p, u8 ke
 	if (!verify_with_key(p, &old, proof))
 		return;
 	p->outdated = r->now;
-	p->old_generation = key_id;
 }
 
 /* Derive @p's key of the new generation @key_id, and adopt it only if the message is authentic. */
@@ -381,10 +380,8 @@ void pbft_replica_warnings(const struct pbft_replica *r, struct pbft_replica_war
 
 		if (i == r->self)
 			continue;
-		if (within(r, p->outdated, r->live_timeout) && p->outdated > w->heard) {
+		if (within(r, p->outdated, r->live_timeout) && p->outdated > w->heard)
 			out->outdated |= BIT_ULL(i);
-			out->old_generation[i] = p->old_generation;
-		}
 		out->generation[i] = p->rx[0].key.valid ? p->rx[0].id : 0;
 	}
 }

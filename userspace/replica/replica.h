@@ -191,7 +191,6 @@ struct pbft_replica_warnings {
 	u64 outdated;		/* replicas whose last message used an old generation of their keys */
 	/* Each replica's newest key generation. 0 means either generation 0 or unknown. */
 	u8 generation[PBFT_N_MAX];
-	u8 old_generation[PBFT_N_MAX];	/* the generation that each outdated replica uses */
 };
 
 void pbft_replica_warnings(const struct pbft_replica *r, struct pbft_replica_warnings *out);

@@ -41,7 +41,6 @@ struct rep_peer {
 	/* When we last dropped a message of this node because it used an old key generation. */
 	u64 outdated;
 	u64 old_checked_at;		/* when we last verified a message under an old key */
-	u8 old_generation;
 	/* From the cluster file, or from a client's HELLO. Its remote_len is 0 if it is unknown. */
 	struct pbft_udp_path path;
 	struct pbft_hello_state last_hello;	/* a client's newest HELLO, which set @path */
