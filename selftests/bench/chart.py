@@ -10,7 +10,8 @@ import sys
 from pathlib import Path
 
 # The rows of the page's first table, with their labels in the chart.
-ROWS = {"`put`": "write", "`get`, repeated": "repeated read", "`get` of a new key": "first read"}
+ROWS = {"`put`": "write", "`put`, with a flush in ext4": "write with a flush",
+        "`get`, repeated": "repeated read", "`get` of a new key": "first read"}
 
 
 def paths(page: str, row: str) -> tuple[str, str]:
