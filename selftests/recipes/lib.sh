@@ -21,6 +21,8 @@ USER_TEST=$(cd "${0%/*}/../.." && pwd) || exit 1
 system_path=$PATH:/usr/sbin
 # shellcheck source=selftests/user/libpage.sh
 . "$USER_TEST/selftests/user/libpage.sh"
+# shellcheck source=selftests/user/libsteps.sh
+. "$USER_TEST/selftests/user/libsteps.sh"
 
 PATH=$USER_TEST/selftests/recipes/mocks:/run/programs:$bin/../etcd-3.5:$bin/../tools:$system_path
 export MACHINES="$dir/machines" PBFT_BIN="$bin" HOME="$dir"
@@ -78,48 +80,7 @@ make()
 		touch "build/deb/kpbft-tools_$version-1_amd64.deb" "build/deb/kpbft-dkms_$version-1_all.deb"
 }
 
-# Write each command of the standard input to steps/N. The output that follows it goes to
-# steps/N.shown, and the lines for a unit to steps/N.unit.
-split_steps()
-{
-	rm -rf steps && mkdir steps
-	awk '!sub(/^    /, "") { to = ""; next }
-		sub(/^\$ /, "") { step = sprintf("steps/%03d", ++n); more = 1 }
-		more { print >step; more = /\\$/; to = step ".shown"; next }
-		/^\[Service\]/ { to = step ".unit" }
-		to && $0 != "..." { print >to }'
-}
-
-# Run the command, and succeed if it prints the lines that the page shows.
-prints_shown()
-{
-	typed || return
-	sed 's/\.\.\./.*/g' "$step.shown" | while IFS= read -r shown; do
-		grep -qx -e "$shown" messages || exit
-	done
-}
-
-# A test redefines this to act before the command in $line, or to leave it out by failing.
-before() { :; }
-
-# follow PAGE [FIRST [END]]: run the page's commands from the heading FIRST up to the heading END.
-# Those with an output only read, and are repeated until they print it.
-follow()
-{
-	sed -n "/^${2:-.*}\$/,/^${3:-If a step fails}\$/p" "$USER_TEST/Documentation/$1" | split_steps
-	[ -e steps/001 ] || bail "$1 has no commands in ${2-}"
-	for step in steps/???; do
-		line=$(cat "$step")
-		before || continue
-		[ ! -e "$step.unit" ] || cp "$step.unit" "$MACHINES/edit"
-		if [ -e "$step.shown" ]; then within "${patience:-120}" prints_shown; else typed; fi
-		if ! ok $? "$(tr -d '\134\n' <"$step" | tr -s ' ')" messages; then
-			diag "$(tail -n 5 "$MACHINES"/*/run/*.log)"
-			done_testing
-		fi
-		[ -z "${SHOW-}" ] || sed 's/^/# /' messages
-	done
-}
+last_words() { tail -n 5 "$MACHINES"/*/run/*.log; }
 
 # through_gateway ARGUMENT...: run etcdctl on app1
 through_gateway() { on app1 etcdctl --dial-timeout 120s --command-timeout 120s "$@"; }
