@@ -82,9 +82,9 @@ drives()
 	[ ! -e "$path/partition" ] || path=${path%/*}
 	for below in "$path"/slaves/*; do drives "${below##*/}"; done
 	[ -z "$below" ] || return 0
-	printf '%s (%s, %s GB, %s) ' "${path##*/}" \
+	printf '%s (%s, %s MiB, %s) ' "${path##*/}" \
 		"$(cat "$path/device/model" || basename "$(readlink "$path/device/driver")")" \
-		$(($(<"$path/size") * 512 / 10 ** 9)) "$(<"$path/queue/write_cache")"
+		$(($(<"$path/size") / 2048)) "$(<"$path/queue/write_cache")"
 }
 
 # Print lines NAME=VALUE for a Host of results.py. What the machine does not tell stays empty.
