@@ -446,14 +446,19 @@ static int mark_first_start(const struct join *j)
 							"db/" PBFT_MEMBERS_DIR "/" PBFT_JOIN_FILE);
 	char text[PBFT_JOIN_NONCE_LEN + 1];
 	u8 nonce[PBFT_JOIN_NONCE_LEN / 2];
+	int rc;
 
 	if (j->b.role != BUNDLE_VOTER || j->later_key || (rmdir(dir.s) && errno != ENOENT))
 		return 0;
 	if (getentropy(nonce, sizeof(nonce)))
 		return failed(j->cmd, "cannot get random numbers: %s", strerror(errno));
 	pbft_to_hex(text, nonce, sizeof(nonce));
-	return make_dir(j, dir.s, 0700) ?: chown_to_daemon(j, dir.s) ?:
-	       put_file(j, marker.s, text, 0600) ?: chown_to_daemon(j, marker.s);
+	rc = make_dir(j, dir.s, 0700) ?: chown_to_daemon(j, dir.s);
+	if (rc)
+		return rc;
+	/* put_file() would set the mode afterwards, when pbftctl begin may have renamed the file. */
+	rc = pbft_file_replace(marker.s, text, strlen(text));
+	return rc ? os_failed(j, marker.s, -rc) : chown_to_daemon(j, marker.s);
 }
 
 static int install_state(const struct join *j)
