@@ -20,7 +20,11 @@ WARN := -Wall -Wextra -Wshadow -Wmissing-prototypes -Wstrict-prototypes \
 OPT ?= -O2 -g
 libnl-cflags := $(shell pkg-config --cflags libnl-genl-3.0 2>/dev/null || \
 	echo -I/usr/include/libnl3)
-CFLAGS_ALL = -std=gnu23 $(OPT) $(WARN) -D_GNU_SOURCE -fno-strict-aliasing \
+# Since GCC 15, an initializer no longer clears all of a union, or any padding, without this option.
+# The code that protoc-c generates relies on that, and so does each structure that is hashed or sent.
+zero-init := $(shell $(CC) -fzero-init-padding-bits=all -E - </dev/null >/dev/null 2>&1 && \
+	echo -fzero-init-padding-bits=all)
+CFLAGS_ALL = -std=gnu23 $(OPT) $(WARN) -D_GNU_SOURCE -fno-strict-aliasing $(zero-init) \
 	-Iuserspace/include -Iuapi -Ikmod -Iuserspace $(libnl-cflags) $(CFLAGS)
 
 PREFIX ?= /usr/local

@@ -7,7 +7,7 @@ FUZZ_TIME ?= 60
 FUZZ_JOBS ?= $(shell nproc)
 FUZZ_B := $(B)/fuzz
 FUZZ_SAN := address,undefined
-FUZZ_CFLAGS = $(filter-out -O2,$(CFLAGS_ALL)) -O1 -fno-omit-frame-pointer \
+FUZZ_CFLAGS = $(filter-out -O2 $(zero-init),$(CFLAGS_ALL)) -O1 -fno-omit-frame-pointer \
 	-Wno-gnu-variable-sized-type-not-at-end -Wno-missing-field-initializers \
 	-fsanitize=fuzzer-no-link,$(FUZZ_SAN) -fno-sanitize-recover=all
 
