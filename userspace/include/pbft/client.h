@@ -32,6 +32,7 @@ extern "C" {
 
 #define PBFT_OP_MAX		(60 * 1024)	/* max. bytes of one operation or result */
 #define PBFT_CLIENT_WINDOW	64	/* operations of one client that may be outstanding */
+#define PBFT_KEY_USERS		128u	/* clients that may use one key at a time */
 
 /* The status of an operation that has a result. */
 enum pbft_outcome {

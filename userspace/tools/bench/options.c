@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "bench.h"
-#include "core/base/subclient.h"
 
 static const char help[] =
 "usage: pbft-bench [-c FILE] [-k FILE] [-i ID] [--clients N] [OPTION...]\n"
