@@ -270,7 +270,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 		for (;;) {
 			len = answered < ANSWER_BYTES ? pbft_answer_take(inst) : 0;
 			answered += len;
-			if (!pbft_resume(inst->core) && !len)
+			if (!len && !pbft_resume(inst->core))
 				break;
 			drain_outbox(inst, inst->core, inst->now, &sends);
 		}

@@ -600,6 +600,9 @@ static void test_confirm_waits(void)
 
 	begin(1);
 	pbft_allow_tentative(p.core, true);
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
+	collect();
+	pbft_resume(p.core);
 	peers_commit(&p, 1, &b);
 	collect();
 	ok(outs.after[PBFT_COMMIT] && outs.confirm_after >= outs.after[PBFT_COMMIT],

@@ -391,7 +391,7 @@ static void test_crash_of_all(void)
 /* Find the newest frame in the journal file of node @i, and store its file offset in *@at. */
 static bool last_frame(u32 i, u64 *at)
 {
-	u8 block[PBFT_JOURNAL_BLOCK];
+	alignas(PBFT_JOURNAL_BLOCK) u8 block[PBFT_JOURNAL_BLOCK];	/* for O_DIRECT */
 	bool found = false;
 	u64 pos, frame_pos, best = 0;
 
