@@ -10,6 +10,9 @@ has_all_blocks() { [ "$(du -k "m$1/r/journal" | cut -f 1)" -ge 32768 ]; }
 
 join_all
 votes 0 1 2 3 || bail "the replicas do not vote"
+truncate -s 8T m0/r/journal
+check "a daemon warns of an enlargement that its disk cannot hold" logs 0 'MB of holes.*truncate'
+check "it leaves the disk's space alone" [ "$(du -k m0/r/journal | cut -f 1)" -lt 20000 ]
 for m in 0 1 2 3; do truncate -s 32M "m$m/r/journal"; done
 for m in 0 1 2 3; do
 	check "daemon $m reports that its journal has grown" logs $m 'has grown to 32 MB'

@@ -116,13 +116,14 @@ int pbft_journal_file_fits(const char *path, const struct pbft_config *cfg, char
 			   size_t why_len)
 {
 	u64 bytes = 0, need = pbft_journal_need(cfg);
-	int fd = open_to_read(path, &bytes, why, why_len);
+	int rc, fd = open_to_read(path, &bytes, why, why_len);
 
 	if (fd < 0)
 		return fd;
+	rc = pbft_journal_file_check_holes(fd, path, why, why_len);
 	close(fd);
 	if (bytes >= need)
-		return 0;
+		return rc;
 	snprintf(why, why_len, "%s: the journal has %llu MB, and epoch %u needs %llu MB: enlarge it with fallocate -l",
 		 path, (unsigned long long)bytes >> 20, cfg->epoch,
 		 (unsigned long long)DIV_ROUND_UP(need, 1 << 20));

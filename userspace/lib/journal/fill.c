@@ -6,7 +6,9 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "file.h"
@@ -30,6 +32,23 @@ static int write_zeros(int fd, off_t at, off_t end)
 static void drop_cache(int fd, off_t from)
 {
 	posix_fadvise(fd, from, 0, POSIX_FADV_DONTNEED);
+}
+
+int pbft_journal_file_check_holes(int fd, const char *path, char *err, size_t errlen)
+{
+	struct statvfs fs;
+	struct stat st;
+	s64 holes, room;
+
+	if (fstat(fd, &st) || !S_ISREG(st.st_mode) || fstatvfs(fd, &fs) || !fs.f_blocks)
+		return 0;
+	holes = st.st_size - st.st_blocks * 512;
+	room = fs.f_bavail * fs.f_frsize;
+	if (holes <= room / 2)
+		return 0;
+	snprintf(err, errlen, "%s: the journal has %lld MB of holes, which is more than half of the %lld MB that its disk has free: make room, allocate them with fallocate -l, or undo an enlargement with truncate",
+		 path, (long long)DIV_ROUND_UP(holes, 1 << 20), (long long)room >> 20);
+	return -EFBIG;
 }
 
 int pbft_journal_file_fill(int fd, u64 from, u64 size)

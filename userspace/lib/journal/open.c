@@ -63,11 +63,11 @@ static int fill_holes(int fd, const char *path, const struct stat *st, char *err
 
 	if (rc && rc != -ENODATA)
 		return 0;
-	rc = pbft_journal_file_fill(fd, 0, st->st_size);
+	rc = pbft_journal_file_check_holes(fd, path, err, errlen);
 	if (rc)
-		snprintf(err, errlen, "%s: cannot allocate the journal: %s; the file has holes, and must have all of its %llu MB on the disk",
-			 path, strerror(-rc), (unsigned long long)st->st_size >> 20);
-	return rc;
+		return rc;
+	errno = -pbft_journal_file_fill(fd, 0, st->st_size);
+	return errno ? failed(err, errlen, path, "cannot fill the journal's holes") : 0;
 }
 
 /*

@@ -19,6 +19,7 @@
 struct growth {
 	int fd;
 	u64 from, size;		/* the thread fills this range */
+	u64 refused;		/* the last size of which we have warned */
 	bool busy;
 	struct pbft_worker *worker;
 };
@@ -59,15 +60,23 @@ static void report(const char *path, const struct growth *g, int rc)
 
 static int run(struct pbft_task *t, u64 now)
 {
+	const char *path = t->d->o->user.journal;
 	struct growth *g = t->state;
+	char err[PATH_MAX + 256];
 	u64 size;
 
 	if (g->busy && pbft_worker_has_finished(g->worker)) {
 		g->busy = false;
-		report(t->d->o->user.journal, g, pbft_worker_collect(g->worker));
+		report(path, g, pbft_worker_collect(g->worker));
 	}
 	if (g->busy || pbft_journal_file_size(g->fd, &size) || size <= g->size)
 		return 0;
+	if (pbft_journal_file_check_holes(g->fd, path, err, sizeof(err))) {
+		if (size != g->refused)
+			pbft_log(LOG_WARNING, "%s", err);
+		g->refused = size;
+		return 0;
+	}
 	g->from = g->size;
 	g->size = size;
 	g->worker = g->worker ?: pbft_worker_new(fill, g);
