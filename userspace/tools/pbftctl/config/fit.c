@@ -70,6 +70,9 @@ static void fit_window(struct pbft_config *cfg, u32 given)
 			cfg->l = window;
 		}
 	}
+	/* If no window suits the pipeline, that must be the only conflict left to report. */
+	if (best == LONG_MAX && given & BIT(PIPELINE))
+		fit_window(cfg, given & ~BIT(PIPELINE));
 }
 
 /* Adapt the settings of @cfg that are not in the bitmap @given to those that are. */

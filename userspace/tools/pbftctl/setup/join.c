@@ -332,15 +332,17 @@ static int check_address(const struct join *j)
 /* The daemon creates the journal only when all machines have joined, which is late for an error. */
 static int check_disk(const struct join *j)
 {
+	const struct path journal = in_state(j, "journal");
 	char err[PATH_MAX + 512];
 
 	for (const char *const *option = j->arg + 1; *option; option++)
 		if (!strncmp(*option, "--journal", strlen("--journal")))
 			return 0;
-	if (exists(j->key) ||
-	    !pbft_journal_file_check_room(in_state(j, "journal").s, &j->b.cluster.cfg, err, sizeof(err)))
+	if (exists(j->key) || exists(journal.s) ||
+	    !pbft_journal_file_check_room(journal.s, &j->b.cluster.cfg, err, sizeof(err)))
 		return 0;
-	return failed(j->cmd, "%s", err);
+	return failed(j->cmd, "%s; for a journal elsewhere, make that path a symbolic link to its device or empty file",
+		      err);
 }
 
 static int check_machine(struct join *j)
