@@ -85,7 +85,7 @@ rm -rf db.3 status.3
 start 3
 check "a replica that lost its database learns its key generation from its peers" within 60 uses 5
 check "a peer logs that the replica uses an outdated key generation" \
-	within 60 grep -q 'generation 0 of its keys' log.0 log.1 log.2
+	within 60 grep -q 'went back from generation 5 of its keys' log.0 log.1 log.2
 follows() { works && at_least 3 last_exec "$(field 0 h)" && at_least 3 last_exec 20; }
 check "the replica that lost its database catches up" within 60 follows
 stop_all
