@@ -154,7 +154,6 @@ static int close_journal(struct pbft_stopped *s, const struct mark *m)
 	const struct pbft_journal_io io = pbft_journal_file_io(&s->journal_fd);
 	struct pbft_journal j = { .frame = NULL };
 	const char *why = "the journal cannot be read";
-	enum pbft_journal_prior was;
 	struct pbft_wire_id id;
 	char err[PBFT_ERR_MAX];
 	u64 bytes;
@@ -164,7 +163,7 @@ static int close_journal(struct pbft_stopped *s, const struct mark *m)
 	if (!s->journal_intact || s->h >= le64_to_cpu(m->seq))
 		return 0;
 	close(s->journal_fd);
-	s->journal_fd = pbft_journal_file_open(s->journal, PBFT_JOURNAL_MIN, &was, err, sizeof(err));
+	s->journal_fd = pbft_journal_file_open_as_is(s->journal, err, sizeof(err));
 	if (s->journal_fd < 0)
 		return pbft_report(s->journal_fd, "%s", err);
 	rc = pbft_journal_file_size(s->journal_fd, &bytes) ?:

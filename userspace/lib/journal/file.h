@@ -42,6 +42,9 @@ int pbft_journal_file_open_for(const char *path, const struct pbft_config *cfg, 
 int pbft_journal_file_check_room(const char *path, const struct pbft_config *cfg, char *err,
 				 size_t errlen);
 
+/* Open and lock an existing journal for a tool, which needs none of its holes filled. */
+int pbft_journal_file_open_as_is(const char *path, char *err, size_t errlen);
+
 /*
  * Undo the creation of a journal after the replica has failed to start. Otherwise the next start
  * could not choose another journal size, and would conclude from the leftover records that the

@@ -106,8 +106,8 @@ static int check_unused(int fd, const char *path, char *err, size_t errlen)
 }
 
 /*
- * Lock the journal file, and allocate its space. It is empty if it is new, or if its creation was
- * interrupted.
+ * Lock the journal file, and allocate its space unless @size is 0. It is empty if it is new, or if
+ * its creation was interrupted.
  */
 static int prepare(int fd, const char *path, u64 size, bool created,
 		   enum pbft_journal_prior *was, char *err, size_t errlen)
@@ -126,7 +126,7 @@ static int prepare(int fd, const char *path, u64 size, bool created,
 			 "%s: the journal must be a regular file or a block device", path);
 		return -EINVAL;
 	}
-	if (S_ISBLK(st.st_mode))
+	if (S_ISBLK(st.st_mode) || !size)
 		return check_unused(fd, path, err, errlen);
 	if (st.st_size)
 		return check_unused(fd, path, err, errlen) ?: fill_holes(fd, path, &st, err, errlen);
@@ -215,6 +215,13 @@ int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_prior *
 		rc = try_open(path, size, was, err, errlen);
 	while (rc == -ESTALE);
 	return rc;
+}
+
+int pbft_journal_file_open_as_is(const char *path, char *err, size_t errlen)
+{
+	enum pbft_journal_prior was;
+
+	return try_open(path, 0, &was, err, errlen);
 }
 
 int pbft_journal_file_undo(const char *path, enum pbft_journal_prior was)
