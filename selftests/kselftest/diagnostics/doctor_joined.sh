@@ -25,7 +25,8 @@ pbftctl init "$(endpoint 0)" "$(endpoint 1)" "$(endpoint 2)" "$(endpoint 3)" --s
 	--set CheckpointInterval=8 --set Timeout=4s >/dev/null || bail "init failed"
 how=
 for id in 0 1 2 3; do
-	pbftctl join "cluster/$(address $id)"*.bundle --dir m$id $how >command$id || bail "join failed"
+	in_ns $id pbftctl join "cluster/$(address $id)"*.bundle --dir m$id $how >command$id ||
+		bail "join failed"
 	run $id
 	how=--userspace
 done
@@ -52,7 +53,7 @@ check "the advised restart cures that" wait_until well || exit 1
 
 restart 's/ -c .* --db / --db /; s/--journal-size .* --service/--service/'
 check "doctor reports a daemon without the cluster file and key" \
-	wait_until reports 'Start pbftd there with --cluster, --key and --journal' || exit 1
+	wait_until reports 'Start pbftd there with --cluster, --key and a journal' || exit 1
 check_is "doctor does not blame the firewall for that" "$(grep -c 'No TCP' doctor.log)" 0
 in_ns 0 pbftctl down "$NAME"
 check "doctor gives other advice when the instance of that daemon is down" \
