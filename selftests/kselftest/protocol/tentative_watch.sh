@@ -46,6 +46,18 @@ soon_tentative()
 	return 1
 }
 
+# Cut the backups off while no batch is in flight. Their daemons submit votes of their own at times.
+isolate()
+{
+	note tentative
+	last=$(field 0 last_exec)
+	for id in 1 2 3; do wait_field $id last_exec -ge "$last" || return; done
+	field_is 0 last_exec = "$last" && routes add || return
+	field_is 0 tentative = "$had0" && note tentative && return
+	routes del
+	return 1
+}
+
 need_module
 KINDS='k u k u'
 make_net 4
@@ -55,9 +67,13 @@ for i in 0 1 2 3; do
 	if in_kernel $i; then set -- -i "$NAME"; else set -- --userspace --status "$T/$NAME-status$i"; fi
 	background "pbftd-$i" ip netns exec "$NS$i" pbftd "$@" -c "$CONF" --service mvcc --genesis \
 		-k "$KEYS/replica-$i.key" --db "$T/db$i" --journal "$T/journal$i" --journal-size 32M
+	[ $i != 0 ] || first_daemon=$PID
 done
 wait_until has_roles || bail "cluster version 3 does not begin"
 submit_change allow app read a assign 102 app >/dev/null || bail "a client gets no role"
+# Without its key, the primary's daemon submits no vote that could take the place of the test's write.
+end "$first_daemon"
+background pbftd-0 ip netns exec "${NS}0" pbftd -i "$NAME" --service mvcc --db "$T/db0"
 for reader in 101 102; do
 	who="client $reader, $([ $reader = 101 ] && echo without || echo with) a role"
 	background "watch-$reader" nsenter -n"/var/run/netns/${NS}c" pbft-kv -c "$CONF" -i $reader \
@@ -68,10 +84,9 @@ for reader in 101 102; do
 
 	# The watcher falls behind, so that its next poll arrives after the tentative batch has begun.
 	kill -STOP "$watcher"
-	kv put a "missed-$reader" || bail "the put fails"
-	wait_until same last_exec last_exec 0 1 2 3
-	routes add || bail "no routes"
-	note tentative
+	last=$(field 0 last_exec)
+	{ kv put a "missed-$reader" && wait_field 0 last_exec -gt "$last"; } || bail "the put fails"
+	wait_until isolate || bail "the backups cannot be cut off"
 	kv_as 103 put a "unsure-$reader" &
 	writer=$!
 	wait_until has_risen tentative || bail "the batch does not execute"
