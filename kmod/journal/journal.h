@@ -24,7 +24,7 @@ struct pbft_disk {
 	bool old;
 	/* We have logged that the file was deleted. Only the work item uses this field. */
 	bool unlinked;
-	/* The pages of the frame that is being written directly, and whether the file allows that. */
+	/* The pages of a frame during its direct write, and whether the file allows those. */
 	struct bio_vec pages[PBFT_RECORD_MAX / PAGE_SIZE + 3];
 	bool direct;
 	struct work_struct work;

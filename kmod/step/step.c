@@ -238,8 +238,8 @@ struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now)
  *
  * This drops the lock for a while. Other CPUs then find the state of a finished call, because the
  * outbox is empty, no task is undelivered, and the work items have been queued. What remains of
- * this call is due after theirs as well. The instance may go down meanwhile, so the caller must read
- * inst->core again.
+ * this call is due after theirs as well. The instance may go down meanwhile, so the caller must
+ * read inst->core again.
  */
 static void send_first(struct pbft_instance *inst, struct send_list *sends)
 {

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # A running daemon prepares the space by which its journal is enlarged, and the next epoch uses it.
-# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+# shellcheck source=selftests/user/lib.sh disable=SC2317,SC2119 # called by name; no options
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"
