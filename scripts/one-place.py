@@ -16,6 +16,7 @@ PROTOTYPE = re.compile(r"^(?!static\b|typedef\b)\w[\w \t*]*?\b(\w+)\([^;{]*\)[^;
 # One setting stands for all: only these files define, check or use InlineMax.
 INLINE_MAX = (SETTINGS, "kmod/core/core.h", "kmod/core/base/config.c", "kmod/core/base/report.h",
               "kmod/core/protocol/", "kmod/core/state/relay.c", "userspace/libpbft/",
+              "userspace/tools/pbftctl/config/fit.c",
               "userspace/tools/pbftctl/inspect/doctor_settings.c")
 UNIT_RULES_MAX = 80
 
