@@ -161,7 +161,7 @@ truncate -s 16M "$T/small/j"
 check "a replica is configured for a journal on a disk that is too small" kernel_setconf 1
 check "a journal whose holes do not fit is refused" refused "16 MB of holes" \
 	kernel_up 1 --journal "$T/small/j"
-mount -o remount,size=40M "$T/small"
+mount -o remount,size=17M "$T/small"
 check "it is accepted when they fit" kernel_up 1 --journal "$T/small/j"
 # Take the space away again, as a file system does that copies on write.
 truncate -s 128k "$T/small/j" && truncate -s 16M "$T/small/j" && mount -o remount,size=192k "$T/small"

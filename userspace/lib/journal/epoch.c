@@ -120,7 +120,7 @@ int pbft_journal_file_fits(const char *path, const struct pbft_config *cfg, char
 
 	if (fd < 0)
 		return fd;
-	rc = pbft_journal_file_check_holes(fd, path, why, why_len);
+	rc = pbft_journal_file_check_holes(fd, path, false, why, why_len);
 	close(fd);
 	if (bytes >= need)
 		return rc;

@@ -59,10 +59,11 @@ int pbft_journal_file_undo(const char *path, enum pbft_journal_prior was);
 int pbft_journal_file_open_ro(const char *path, char *err, size_t errlen);
 
 /*
- * May the holes of the journal @fd be filled? They may take half of the free space, so that a mistaken
- * size does not stop the database. Return: 0, or -EFBIG with a message about @path in @err.
+ * Do the holes of the journal @fd fit on its disk? Beside a @running replica they may take only half
+ * of the free space, so that a mistaken size does not stop its database. Return: 0, or -EFBIG with
+ * a message about @path in @err.
  */
-int pbft_journal_file_check_holes(int fd, const char *path, char *err, size_t errlen);
+int pbft_journal_file_check_holes(int fd, const char *path, bool running, char *err, size_t errlen);
 
 /*
  * Write zeros into the holes and unwritten extents between the offsets @from and @size, and flush

@@ -34,7 +34,7 @@ static void drop_cache(int fd, off_t from)
 	posix_fadvise(fd, from, 0, POSIX_FADV_DONTNEED);
 }
 
-int pbft_journal_file_check_holes(int fd, const char *path, char *err, size_t errlen)
+int pbft_journal_file_check_holes(int fd, const char *path, bool running, char *err, size_t errlen)
 {
 	struct statvfs fs;
 	struct stat st;
@@ -44,10 +44,11 @@ int pbft_journal_file_check_holes(int fd, const char *path, char *err, size_t er
 		return 0;
 	holes = st.st_size - st.st_blocks * 512;
 	room = fs.f_bavail * fs.f_frsize;
-	if (holes <= room / 2)
+	if (holes <= (running ? room / 2 : room))
 		return 0;
-	snprintf(err, errlen, "%s: the journal has %lld MB of holes, which is more than half of the %lld MB that its disk has free: make room, allocate them with fallocate -l, or undo an enlargement with truncate",
-		 path, (long long)DIV_ROUND_UP(holes, 1 << 20), (long long)room >> 20);
+	snprintf(err, errlen, "%s: the journal has %lld MB of holes, which is more than %sthe %lld MB that its disk has free: make room, allocate them with fallocate -l, or undo an enlargement with truncate",
+		 path, (long long)DIV_ROUND_UP(holes, 1 << 20), running ? "half of " : "",
+		 (long long)room >> 20);
 	return -EFBIG;
 }
 

@@ -63,7 +63,7 @@ static int fill_holes(int fd, const char *path, const struct stat *st, char *err
 
 	if (rc && rc != -ENODATA)
 		return 0;
-	rc = pbft_journal_file_check_holes(fd, path, err, errlen);
+	rc = pbft_journal_file_check_holes(fd, path, false, err, errlen);
 	if (rc)
 		return rc;
 	errno = -pbft_journal_file_fill(fd, 0, st->st_size);

@@ -71,7 +71,7 @@ static int run(struct pbft_task *t, u64 now)
 	}
 	if (g->busy || pbft_journal_file_size(g->fd, &size) || size <= g->size)
 		return 0;
-	if (pbft_journal_file_check_holes(g->fd, path, err, sizeof(err))) {
+	if (pbft_journal_file_check_holes(g->fd, path, true, err, sizeof(err))) {
 		if (size != g->refused)
 			pbft_log(LOG_WARNING, "%s", err);
 		g->refused = size;
