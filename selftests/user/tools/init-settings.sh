@@ -58,5 +58,8 @@ check "genconf fits its settings too" same_settings Window=16
 check "a window without a fitting interval gets its neighbour" exits 1 'set Window=38$' init Window=37
 check "two values that conflict get a replacement for each" \
 	exits 1 'set CheckpointInterval=32 or --set Window=128$' init Window=64 CheckpointInterval=64
+check "two conflicts get values that end both" \
+	exits 1 'fit is --set CheckpointInterval=32 with --set Timeout=1s$' \
+	init Window=64 CheckpointInterval=64 Timeout=5s TimeoutMax=1s
 check "a value that is out of range gets no false advice" exits 1 'bytes$' init BatchBytes=1
 done_testing

@@ -132,22 +132,39 @@ void print_fitting_settings(FILE *f, const struct values *set)
 	}
 }
 
+/* If other values for the settings in @changed end all conflicts of @c, print them after @before. */
+static char *advise(char *to, const char *before, const struct pbft_cluster *c, u32 given,
+		    u32 changed)
+{
+	char text[PBFT_VALUE_TEXT_LEN];
+	struct pbft_cluster other = *c;
+
+	fit(&other.cfg, given & ~changed);
+	for (u32 i = 0; i < KEYS && !pbft_config_check(&other.cfg); i++) {
+		const struct pbft_setting_info *k = pbft_setting_by_name(keys[i]);
+
+		if (!(changed & BIT(i)))
+			continue;
+		to += sprintf(to, "%s --set %s=%s", before, k->name,
+			      pbft_setting_text(text, k, &other));
+		before = " with";
+	}
+	return to;
+}
+
+/* Name each single value that suffices. If none does, name one smallest set of values. */
 const char *fitting_values(const struct values *set)
 {
 	static char advice[KEYS * 64];
-	char text[PBFT_VALUE_TEXT_LEN], *to = advice;
-	struct pbft_cluster c, other;
+	struct pbft_cluster c;
 	const u32 given = choose(&c, set);
+	char *to = advice;
 
 	*to = 0;
-	for (u32 i = 0; i < KEYS && pbft_config_check(&c.cfg); i++) {
-		const struct pbft_setting_info *k = pbft_setting_by_name(keys[i]);
-
-		other = c;
-		fit(&other.cfg, given & ~BIT(i));
-		if (given & BIT(i) && !pbft_config_check(&other.cfg))
-			to += sprintf(to, "%s --set %s=%s", to == advice ? "; what would fit is" : " or",
-				      k->name, pbft_setting_text(text, k, &other));
-	}
+	for (u32 count = 1; count <= KEYS && to == advice && pbft_config_check(&c.cfg); count++)
+		for (u32 changed = 1; changed <= given && (count == 1 || to == advice); changed++)
+			if (!(changed & ~given) && hweight64(changed) == count)
+				to = advise(to, to == advice ? "; what would fit is" : " or", &c,
+					    given, changed);
 	return advice;
 }
