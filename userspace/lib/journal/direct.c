@@ -29,7 +29,7 @@ void pbft_journal_file_buffer(struct pbft_journal_file *f)
 
 static struct pbft_journal_io buffered(struct pbft_journal_file *f)
 {
-	set_direct(f, false);
+	pbft_journal_file_buffer(f);
 	return pbft_journal_file_io(&f->fd);
 }
 
