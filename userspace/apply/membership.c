@@ -5,12 +5,15 @@
  * rest of the state. st->members is a decoded copy, which is compared with the state before each
  * use.
  */
+#include <linux/unaligned.h>
+
 #include "cluster_version.h"
 #include "core/base/epoch.h"
 #include "core/base/subclient.h"
 #include "deferred.h"
 #include "execute.h"
 #include "recent.h"
+#include "store/members_record.h"
 #include "store/state_record.h"
 #include "waiters.h"
 
@@ -87,11 +90,7 @@ int pbft_apply_members(struct pbft_store *st)
 
 int pbft_apply_members_save(struct pbft_store *st)
 {
-	struct pbft_session s = { .session = 1, .next = 1 };
-	struct pbft_members *m = &st->members;
-	int err;
-
-	if (!m->changed)
+	if (!st->members.changed)
 		return 0;
 	/*
 	 * Invalidate all cached reads and repeat those that wait, because a client may have lost
@@ -100,14 +99,7 @@ int pbft_apply_members_save(struct pbft_store *st)
 	pbft_recent_all_changed(st);
 	if (st->apply->waiters)
 		pbft_waiters_wake_all(st->apply->waiters);
-	err = pbft_members_encode(m);
-	if (err)
-		return err == -ENOMEM ? no_memory(st) : damaged(st);
-	err = pbft_store_drop_replies(st, RECORD);
-	for (u32 at = 0; !err && at < m->len; at += PBFT_OP_MAX)
-		err = pbft_store_save_reply(st, RECORD, s.next++, PBFT_ST_OK, m->bytes + at,
-					    min_t(u32, m->len - at, PBFT_OP_MAX));
-	return err ?: pbft_store_save_session(st, RECORD, &s, false);
+	return pbft_store_put_members(st, &st->members);
 }
 
 u64 pbft_apply_epoch_end(const struct pbft_store *st)
@@ -137,9 +129,19 @@ u64 pbft_apply_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 				       min(safe_seq, st->members.first_removed ?: safe_seq));
 }
 
+/* A cluster that was upgraded, or has got its administrators later, has no first roster yet. */
+static int begin_ledger(struct pbft_store *st)
+{
+	struct pbft_members *m = &st->members;
+
+	if (!m->now || pbft_digest_is_set(&m->ledger.roster) || m->next || !pbft_batch_has(st, LEDGER))
+		return 0;
+	return pbft_store_found_members(st, m);
+}
+
 int pbft_apply_members_batch(struct pbft_store *st, const struct pbft_log_head *head)
 {
-	return pbft_apply_members(st) ?:
+	return pbft_apply_members(st) ?: begin_ledger(st) ?:
 	       pbft_members_batch(&st->members, head) == -ENOMEM ? no_memory(st) :
 	       pbft_apply_members_save(st);
 }
@@ -237,6 +239,25 @@ static int erase_inherited_results(const struct pbft_op *op)
 	return err;
 }
 
+static int answer_rosters(struct pbft_op *op)
+{
+	const struct pbft_members_op *request = op->data;
+	struct pbft_result piece;
+	const int err = pbft_store_get_rosters(op->st, get_unaligned_le32(request->body), &piece);
+
+	if (!err)
+		op->result.len = pbft_members_op((void *)op->result.out, 0, piece.data, piece.len);
+	return err;
+}
+
+static int extend_chain(struct pbft_store *st)
+{
+	struct buf link = {};
+
+	pbft_members_next_link(&st->members, &link);
+	return pbft_store_add_roster(st, &link);
+}
+
 int pbft_apply_members_execute(struct pbft_op *op)
 {
 	struct pbft_store *st = op->st;
@@ -247,11 +268,16 @@ int pbft_apply_members_execute(struct pbft_op *op)
 
 	if (len)
 		return min(len, 0);
+	if (request->code == PBFT_MEMBERS_ROSTERS && op->len == PBFT_MEMBERS_HEAD + sizeof(__le32) &&
+	    pbft_digest_is_set(&st->members.ledger.roster))
+		return answer_rosters(op);
 	len = pbft_members_execute(&st->members, st->opts.file, op->client, &head, request, op->len,
 				   result);
 	if (len < 0)
 		return no_memory(st);
 	op->result.len = len;
+	if (request->code == PBFT_MEMBERS_ENDORSE && !result->code && st->members.is.next.end)
+		return extend_chain(st) ?: pbft_apply_members_save(st);
 	if (request->code == PBFT_MEMBERS_CHANGE && !result->code &&
 	    pbft_has_rule(st->members.version, ROLES))
 		return erase_inherited_results(op) ?: pbft_apply_members_save(st);

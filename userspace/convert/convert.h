@@ -10,6 +10,7 @@
 #ifndef PBFT_CONVERT_CONVERT_H
 #define PBFT_CONVERT_CONVERT_H
 
+#include "lib/util/file.h"
 #include "core/base/quorum.h"
 #include "lib/cli/cli.h"
 #include "lib/util/hex.h"
@@ -116,11 +117,6 @@ static inline bool pbft_same_outcome(const struct pbft_replayed *a, const struct
 
 /* ---- inputs.c -------------------------------------------------------------------------- */
 
-struct pbft_path {
-	char s[PATH_MAX + NAME_MAX];
-};
-
-struct pbft_path pbft_path_in(const char *dir, const char *name);
 /*
  * Lock the databases, and read what they say about themselves. @paths has a database and a journal
  * for each of @count replicas, where "-" stands for a lost one. Call pbft_replay_close() in any

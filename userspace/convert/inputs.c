@@ -12,14 +12,6 @@
 #include "pbftd/config/node_config.h"
 #include "store/offline.h"
 
-struct pbft_path pbft_path_in(const char *dir, const char *name)
-{
-	struct pbft_path path;
-
-	snprintf(path.s, sizeof(path.s), "%s/%s", dir, name);
-	return path;
-}
-
 int pbft_stopped_error(struct pbft_stopped *s, int rc, const char *fmt, ...)
 {
 	va_list ap;

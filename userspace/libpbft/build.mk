@@ -5,7 +5,7 @@
 pic-objects = $(patsubst %.c,$(B)/pic/%.o,$(call c-files,$(1)))
 # Of the code in support.a, the library gets only what it calls.
 $(eval $(call archive,$(B)/pic/support.a,$(call pic-objects,userspace/lib/util kmod/shared kmod/core/base)))
-libpbft-dirs := userspace/libpbft $(addprefix userspace/lib/,certificate config crypto health open ops)
+libpbft-dirs := userspace/libpbft $(addprefix userspace/lib/,certificate config crypto health ledger open ops)
 libpbft-objects := $(call pic-objects,$(libpbft-dirs)) $(B)/pic/support.a
 libpbft-map := userspace/libpbft/libpbft.map
 OBJCOPY ?= objcopy

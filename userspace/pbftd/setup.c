@@ -180,6 +180,9 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 	int rc;
 
 	d->o->store.follows = p->founded;
+	/* A file that states no fingerprint may be that of a cluster which an earlier release began. */
+	d->o->store.founding = pbft_cluster_is_founding(p->cluster) &&
+			       pbft_digest_is_set(&p->cluster->fingerprint) ? p->cluster : NULL;
 	rc = open_state(d, p->cluster->cfg.cluster, epoch, pbft_is_voter(p) ? p->self->id : PBFT_N_MAX,
 			p->cluster->n_replicas > 1) ?:
 	     pbft_config_error(d, pbft_epoch_switch(p, d->store));

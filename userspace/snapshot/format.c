@@ -130,4 +130,5 @@ struct pbft_snap_trailer pbft_snap_trailer(const struct pbft_snap_header *h,
 void pbft_snap_info_free(struct pbft_snap_info *info)
 {
 	pbft_members_free(&info->members);
+	buf_free(&info->proof);
 }

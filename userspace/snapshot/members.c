@@ -4,6 +4,9 @@
  * the file must be one that the snapshot's cluster served, or one that the operator names with
  * --new-client. The check is skipped for an unrelated cluster, which shares neither a key nor the
  * cluster id with the snapshot's. The rules of access control carry over to any cluster.
+ *
+ * A founding file of pbftctl init is taken as it is, because its fingerprint covers its clients and
+ * their roles.
  */
 #include <errno.h>
 
@@ -12,6 +15,16 @@
 static bool is_registered(const struct pbft_cluster *c, const struct pbft_node *client)
 {
 	return !client->relay && !pbft_cluster_member_of_client(c, client->id);
+}
+
+u32 pbft_last_client_id(const struct pbft_cluster *c)
+{
+	u64 last = c->change ? pbft_invited_id(c) - 1 : c->restored.last_client;
+
+	for (const struct pbft_node *n = c->clients; n < c->clients + c->n_clients; n++)
+		if (is_registered(c, n))
+			last = max_t(u64, last, n->id);
+	return min_t(u64, last, PBFT_CLIENT_ID_MAX);
 }
 
 static bool descends(const struct pbft_cluster *file, const struct pbft_cluster *old)
@@ -117,7 +130,7 @@ static const char *role_of(const struct pbft_node *client, const struct pbft_mem
 }
 
 static int keep_rules(struct pbft_members *m, const struct pbft_members *old,
-		      const struct pbft_restore_opts *o, char *err)
+		      const struct pbft_restore_opts *o, bool founding, char *err)
 {
 	char why[PBFT_REFUSAL_MAX] = "out of memory for the roles";
 	struct buf draft;
@@ -129,7 +142,7 @@ static int keep_rules(struct pbft_members *m, const struct pbft_members *old,
 	pbft_rules_draft(&draft, old->rules);
 	for (u32 i = 0; i < old->rules->n_assigned; i++)
 		pbft_rules_assign(&draft, old->rules->assigned[i].client, PBFT_NO_ROLE);
-	for (u32 i = 0; i < m->now->n_clients; i++) {
+	for (u32 i = 0; !founding && i < m->now->n_clients; i++) {
 		const struct pbft_node *c = &m->now->clients[i];
 
 		if (is_registered(m->now, c))
@@ -143,13 +156,19 @@ int pbft_restored_members(struct pbft_members *m, const struct pbft_snap_info *i
 			  const struct pbft_restore_opts *o, char *err)
 {
 	const struct pbft_cluster *old = info->members.now;
+	const bool founding = pbft_founds_with(o->cluster, info);
 	int rc = pbft_cluster_copy(&m->now, o->cluster, err, PBFT_ERR_MAX);
 
-	if (old && !descends(o->cluster, old))
+	if (founding || (old && !descends(o->cluster, old)))
 		old = NULL;
 	rc = rc ?: drop_clients(m->now, old, o, err);
 	if (!rc && info->members.rules)
-		rc = keep_rules(m, &info->members, o, err);
+		rc = keep_rules(m, &info->members, o, founding, err);
+	/* Roles that the old cluster began with, and has changed since, must not come back. */
+	for (u32 i = 0; !rc && !founding && info->members.rules && i < m->now->n_clients; i++) {
+		m->now->clients[i].role[0] = 0;
+		m->now->clients[i].allow[0] = 0;
+	}
 	for (u32 i = 0; !rc && old && i < o->cluster->n_admins; i++) {
 		char who[32];
 

@@ -216,6 +216,25 @@ static int read_records(struct reader *r)
 	return ret;
 }
 
+/* Only the form of the signatures is checked here, because the reader knows no cluster. */
+static int read_proof(struct reader *r)
+{
+	struct buf *proof = &r->info->proof;
+	struct pbft_note note;
+	struct span rest;
+	int rc;
+
+	while (!(rc = fill(r, 1)) && r->len > r->at && proof->len <= PBFT_CHAIN_MAX) {
+		if (buf_add(proof, r->buf + r->at, r->len - r->at))
+			return no_memory(r);
+		r->at = r->len;
+	}
+	rest = span_of(proof);
+	if (rc || !rest.len || (rest.len <= PBFT_CHAIN_MAX && pbft_note_parse(&note, &rest)))
+		return rc;
+	return damaged(r, "more bytes follow its trailer, which are not the voters' signatures");
+}
+
 static int read_trailer(struct reader *r)
 {
 	const struct pbft_tree *tree = pbft_snap_sum_done(r->sum, r->info);
@@ -234,9 +253,9 @@ static int read_trailer(struct reader *r)
 		return pbft_snap_fail(r->err, -EBADMSG,
 				      "%s: the snapshot has cluster version %u, and this program knows up to %u",
 				      r->f->name, r->info->enabled, PBFT_CLUSTER_VERSION_MAX);
-	rc = fill(r, 1);
-	if (rc || r->len > r->at)
-		return rc ?: damaged(r, "more bytes follow its trailer");
+	rc = read_proof(r);
+	if (rc)
+		return rc;
 	if (r->members.len)
 		rc = pbft_members_decode(&r->info->members, r->members.data, r->members.len);
 	if (rc)

@@ -18,6 +18,7 @@
 #include "lib/ops/kv.h"
 #include "lib/util/hex.h"
 #include "store/clock_record.h"
+#include "store/members_record.h"
 #include "store/offline.h"
 #include "store/page_reader.h"
 #include "store/state_record.h"
@@ -239,14 +240,14 @@ static int record(struct pbft_snap_consumer *c, const struct pbft_snap_entry *en
 	return store_failed(r, rc);
 }
 
-static int put_members(struct pbft_store *st, const struct pbft_members *m)
+/* A restore begins a new ledger, whose first roster names the snapshot. */
+static int put_members(struct pbft_store *st, struct pbft_members *m,
+		       const struct pbft_restored *restored)
 {
-	int rc = 0;
-
-	for (u32 at = 0; !rc && at < m->len; at += PBFT_OP_MAX)
-		rc = pbft_state_put(st, PBFT_SESSION_MEMBERS, at / PBFT_OP_MAX, PBFT_ST_OK,
-				    m->bytes + at, min_t(u32, m->len - at, PBFT_OP_MAX));
-	return rc;
+	if (!m->now)
+		return 0;
+	m->now->restored = *restored;
+	return pbft_store_found_members(st, m) ?: pbft_store_put_members(st, m);
 }
 
 /*
@@ -327,13 +328,15 @@ static int done(struct pbft_snap_consumer *c, const struct pbft_snap_info *info,
 {
 	struct restore *r = container_of(c, struct restore, consumer);
 	struct pbft_members m = { 0 };
+	struct pbft_restored restored;
 	int rc;
 
 	r->st->head.time = max(info->head.time, r->o->time);
 	rc = check_id(r, info) ?: check_state_epoch(r, info) ?:
+	     pbft_restore_confirm(&restored, info, r->o, r->err) ?:
 	     pbft_restored_members(&m, info, r->o, r->err);
-	rc = rc ?: store_failed(r, set_version(r) ?: put_members(r->st, &m) ?:
-				   put_origin(r, info, &m) ?: drop_offers(r->st) ?:
+	rc = rc ?: store_failed(r, set_version(r) ?: put_origin(r, info, &m) ?:
+				   put_members(r->st, &m, &restored) ?: drop_offers(r->st) ?:
 				   put_tree(r->st, tree) ?: pbft_store_commit(r->st));
 	pbft_members_free(&m);
 	return rc;

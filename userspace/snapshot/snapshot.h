@@ -6,6 +6,7 @@
 #ifndef PBFT_SNAPSHOT_SNAPSHOT_H
 #define PBFT_SNAPSHOT_SNAPSHOT_H
 
+#include "lib/ledger/chain.h"
 #include "store/origin.h"
 #include "store/service_ops.h"
 
@@ -38,7 +39,8 @@ struct pbft_snap_info {
 	u32 enabled;		/* see pbft_store_enabled_version() */
 	struct pbft_digest root;	/* the state digest */
 	struct pbft_digest id;		/* see pbft_state_id() */
-	/* @origin and @members are set only when a file is read, not when it is saved. */
+	/* The next three are set only when a file is read, not when it is saved. */
+	struct buf proof;	/* what follows the trailer: the voters' note, and their chain */
 	struct pbft_origin origin;
 	struct pbft_members members;
 	/* This is all zero unless the file is a database of etcd. */
@@ -62,6 +64,14 @@ u32 pbft_snap_state_epoch(const struct pbft_snap_info *info);
 /* Read a file to its end and recompute its digest. A damaged one yields -EBADMSG. */
 int pbft_snap_verify(const struct pbft_snap_file *f, struct pbft_snap_info *info, char *err);
 
+/* ---- signed.c -------------------------------------------------------------------------- */
+
+/* Return the fingerprint that the records of a file state, or zero. */
+struct pbft_digest pbft_snap_fingerprint(const struct pbft_snap_info *info);
+/* Check that a quorum of the trusted cluster has signed the file. Otherwise return -EBADMSG. */
+int pbft_snap_confirm(const struct pbft_snap_info *info, const struct pbft_trust *trust,
+		      struct pbft_signers *signers, char *err);
+
 /*
  * Save checkpoint @from of the read-only store @st to @f. If @from is NULL, save the state at
  * st->head; in that case no daemon may write to the database meanwhile.
@@ -82,6 +92,8 @@ struct pbft_restore_opts {
 	/* Ids of clients to admit although they were revoked or unknown in the snapshot. */
 	const u32 *new_clients;
 	u32 n_new_clients;
+	/* Restore the file even if no quorum of the cluster file's cluster has signed it. */
+	bool unconfirmed;
 	/* Where the snapshot has roles, a new client gets no rights unless this is set. */
 	bool new_are_unrestricted;
 	/* Optional: called with a warning about a client or administrator whose rights change. */
@@ -94,6 +106,17 @@ struct pbft_restore_opts {
  */
 int pbft_snap_restore(const struct pbft_snap_file *f, const struct pbft_restore_opts *o,
 		      struct pbft_snap_info *info, char *err);
+
+#define PBFT_UNCONFIRMED_ADVICE \
+	"if you trust the file all the same, as one from a rescue or an earlier release, give --unconfirmed"
+
+/* Return a client id above which @c has never given one by itself. */
+u32 pbft_last_client_id(const struct pbft_cluster *c);
+/* Is @c the founding file that pbftctl init has written for this snapshot? */
+bool pbft_founds_with(const struct pbft_cluster *c, const struct pbft_snap_info *info);
+/* Set *@restored to what the new cluster records of the snapshot, or refuse an unconfirmed one. */
+int pbft_restore_confirm(struct pbft_restored *restored, const struct pbft_snap_info *info,
+			 const struct pbft_restore_opts *o, char *err);
 
 /*
  * Set @m to the membership with which the restored cluster starts (members.c). @m stays empty if

@@ -19,7 +19,8 @@ struct pbft_origin {
 	/*
 	 * A unique id of this restore, equal on all replicas of the restored cluster. Restoring the
 	 * same snapshot into another cluster or epoch gives another id, and so does every later
-	 * restore. It is zero if the log has begun on an empty state before cluster version 7.
+	 * restore. Without a restore it follows from the fingerprint of the founding file, if that
+	 * states one. It is zero if the log has begun on an empty state before cluster version 7.
 	 */
 	struct pbft_digest id;
 	/* The operator's --after-revision, which all later revisions exceed. It is stored unless 0. */

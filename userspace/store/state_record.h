@@ -25,6 +25,8 @@
 #define PBFT_SESSION_HOLDERS	0xffffff01u	/* see apply/results.h */
 #define PBFT_SESSION_WALL_CLOCK	0xffffff02u	/* see apply/wall_clock.h */
 #define PBFT_SESSION_RESULT_AGE	0xffffff10u	/* see apply/result_age.h */
+/* This one and all up to the next have the chain of rosters (members_record.h). */
+#define PBFT_SESSION_ROSTERS	0xffffff20u
 #define PBFT_SESSION_ORIGIN	0xffffffffu
 
 #define PBFT_STATE_NUMBERS_MAX	(3 + 2 * PBFT_N_MAX)

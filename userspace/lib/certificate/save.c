@@ -54,12 +54,6 @@ void pbft_cluster_save(struct pbft_cluster *next, const struct pbft_cluster *c)
 	       c->path, strerror(-rc));
 }
 
-bool pbft_cluster_precedes(const struct pbft_cluster *a, const struct pbft_cluster *b)
-{
-	return a->cfg.cluster == b->cfg.cluster &&
-	       (a->cfg.epoch == b->cfg.epoch ? a->change < b->change : a->cfg.epoch < b->cfg.epoch);
-}
-
 /* Write @c to the file @copy, which then receives its later epochs. */
 static int move_to_copy(struct pbft_cluster *c, const char *copy)
 {

@@ -10,7 +10,5 @@
  * to the function of pbft_cluster_on_save(), or else a failure to the standard error.
  */
 void pbft_cluster_save(struct pbft_cluster *next, const struct pbft_cluster *c);
-/* Are @a and @b configurations of one cluster, and is @a the older one? */
-bool pbft_cluster_precedes(const struct pbft_cluster *a, const struct pbft_cluster *b);
 
 #endif /* PBFT_LIB_CERTIFICATE_SAVE_H */

@@ -62,8 +62,10 @@ static inline u32 pbft_limit_id(u32 epoch, u32 voter)
 #define PBFT_HOST_MAX	127	/* bytes of a host name */
 #define PBFT_CLIENT_NAME_MAX	100
 #define PBFT_RETAIN_FOREVER	U64_MAX
-/* A client's name is printed as a comment, so that clients of earlier releases still read the file. */
-#define PBFT_NAME_MARK	"#: "
+/* Some lines are printed as comments, so that clients of earlier releases still read the file. */
+#define PBFT_MARK	"#: "
+#define PBFT_ROLE_TEXT_LEN	33	/* these two include the NUL */
+#define PBFT_SERVICE_TEXT_LEN	256
 
 struct pbft_node {
 	u32 id;
@@ -83,12 +85,27 @@ struct pbft_node {
 	 * MACs of its requests in uncommitted batches again.
 	 */
 	u64 removed;
-	char name[PBFT_CLIENT_NAME_MAX + 1];	/* of a client; may be empty, and is not unique */
+	/* Of a client, or of the owner of a member or administrator; may be empty or repeated. */
+	char name[PBFT_CLIENT_NAME_MAX + 1];
+	/*
+	 * Only in a founding file: the client's role, and the rules that the founding gives that
+	 * role, as lines "ACCESS PREFIX". A client without a role is unrestricted.
+	 */
+	char role[PBFT_ROLE_TEXT_LEN], allow[96];
 	/*
 	 * This is the client through which a voter submits the requests of unregistered (open)
 	 * clients. It uses the voter's key, and the cluster file does not list it.
 	 */
 	bool relay;
+};
+
+/* The state with which a restored cluster has begun. Otherwise it is all zero. */
+struct pbft_restored {
+	struct pbft_digest snapshot;
+	struct pbft_digest from;	/* the saved cluster's fingerprint, or zero */
+	bool confirmed;			/* a quorum of that cluster has signed the snapshot */
+	u64 time, revision;		/* see struct pbft_restore_opts */
+	u32 last_client;		/* no later client gets an id up to this one by itself */
 };
 
 struct pbft_cluster {
@@ -135,6 +152,11 @@ struct pbft_cluster {
 	u64 replace_after;
 	u64 retain;		/* how long mvcc keeps its history, in ns; 0: each daemon's --retain */
 
+	/* These never change after the founding, and need administrators too. */
+	struct pbft_digest fingerprint;		/* see lib/ledger/roster.h; zero: unknown */
+	char service[PBFT_SERVICE_TEXT_LEN];	/* the first value of pbftd --service, or empty */
+	struct pbft_restored restored;
+
 	/*
 	 * Path of the cluster file, kept so that the file can be rewritten after a membership
 	 * change. Empty if the cluster has no [Admin], or was not loaded from a file.
@@ -149,6 +171,23 @@ struct pbft_cluster {
 static inline u32 pbft_cluster_msg_max(const struct pbft_cluster *c)
 {
 	return pbft_datagram_capacity(c->mtu, c->encrypt);
+}
+
+static inline bool pbft_digest_is_set(const struct pbft_digest *d)
+{
+	return !pbft_digest_eq(d, &(struct pbft_digest){});
+}
+
+/* Is @c a founding file, which has administrators, and has not been changed yet? */
+static inline bool pbft_cluster_is_founding(const struct pbft_cluster *c)
+{
+	return c->n_admins && c->cfg.epoch == 1 && !c->change;
+}
+
+/* The id for a client that the next change invites. Each change has its own, also after restores. */
+static inline u64 pbft_invited_id(const struct pbft_cluster *c)
+{
+	return max_t(u64, 1000, c->restored.last_client) + c->change + 1;
 }
 
 /* Return the number of members, which are the voters and the standbys. */
@@ -184,6 +223,11 @@ int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen);
  */
 int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err,
 		      size_t errlen);
+/*
+ * Are @a and @b configurations of one cluster, and is @a the older one? A cluster that was upgraded
+ * or restored by hand gets its fingerprint without a change, so @b may differ only in that.
+ */
+bool pbft_cluster_precedes(const struct pbft_cluster *a, const struct pbft_cluster *b);
 /*
  * If the file @path holds an older configuration of the same cluster, overwrite it with @c. Return
  * 1 if it was overwritten, 0 if not, or -errno.
@@ -286,6 +330,17 @@ int pbft_cluster_check_reload(const struct pbft_cluster *old, const struct pbft_
 void pbft_cluster_print(FILE *f, const struct pbft_cluster *c);
 /* Return the text of pbft_cluster_print(), which the caller frees, or NULL if memory runs out. */
 char *pbft_cluster_text(const struct pbft_cluster *c);
+
+/* Compute the digest of that text without its line Fingerprint. Return 0 or -ENOMEM. */
+int pbft_cluster_digest(const struct pbft_cluster *c, struct pbft_digest *digest);
+
+/* A digest in hexadecimal, or "-" if it is zero. */
+struct pbft_digest_text {
+	char s[2 * PBFT_DIGEST_LEN + 1];
+};
+
+struct pbft_digest_text pbft_digest_text(const struct pbft_digest *d);
+bool pbft_digest_from_text(struct pbft_digest *d, const char *text);
 
 /* Enough for any endpoint with its brackets, port and NUL. */
 #define PBFT_ENDPOINT_TEXT_LEN	(PBFT_HOST_MAX + 9)

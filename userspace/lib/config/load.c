@@ -48,6 +48,19 @@ int pbft_cluster_overwrite(const struct pbft_cluster *c, const char *path)
 	return rc ?: 1;
 }
 
+bool pbft_cluster_precedes(const struct pbft_cluster *a, const struct pbft_cluster *b)
+{
+	if (a->cfg.cluster != b->cfg.cluster)
+		return false;
+	if (a->cfg.epoch != b->cfg.epoch)
+		return a->cfg.epoch < b->cfg.epoch;
+	if (a->change != b->change)
+		return a->change < b->change;
+	if (pbft_digest_is_set(&a->fingerprint))
+		return pbft_digest_eq(&a->fingerprint, &b->restored.from);
+	return pbft_digest_is_set(&b->fingerprint);
+}
+
 int pbft_cluster_update(const struct pbft_cluster *c, const char *path)
 {
 	struct pbft_cluster *old;
@@ -56,9 +69,7 @@ int pbft_cluster_update(const struct pbft_cluster *c, const char *path)
 
 	if (stat(path, &sb) || !S_ISREG(sb.st_mode) || pbft_cluster_open(&old, path, NULL, 0))
 		return 0;
-	earlier = old->cfg.cluster == c->cfg.cluster &&
-		  (old->cfg.epoch == c->cfg.epoch ? old->change < c->change :
-						    old->cfg.epoch < c->cfg.epoch);
+	earlier = pbft_cluster_precedes(old, c);
 	pbft_cluster_close(old);
 	return earlier ? pbft_cluster_overwrite(c, path) : 0;
 }

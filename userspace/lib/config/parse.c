@@ -37,7 +37,6 @@ enum {
 	KIND_WEIGHT = PBFT_VALUE_MAC + 1,
 	KIND_PUBLIC_KEY,
 	KIND_ENDPOINT,
-	KIND_NAME,
 };
 
 struct key {
@@ -72,7 +71,6 @@ static const struct key client_keys[] = {
 	{ "Id", PBFT_VALUE_NUMBER, NODE(id), true },
 	{ "PublicKey", KIND_PUBLIC_KEY, NODE(public_key), true },
 	{ "Removed", PBFT_VALUE_ID, NODE(removed), false },
-	{ "Name", KIND_NAME, NODE(name), false },
 };
 
 static const struct key admin_keys[] = {
@@ -185,11 +183,6 @@ static int set_value(struct parser *p, const struct key *k, void *base,
 				    "%s = %s: neither a time such as 90min, 24h or 30d, nor forever or unset",
 				    k->name, value);
 		return 0;
-	case KIND_NAME:
-		if (!pbft_is_client_name(value))
-			return fail(p, p->line, -EINVAL, "Name = %s: not the name of a client", value);
-		strcpy(field, value);
-		return 0;
 	case PBFT_VALUE_SWITCH:
 		return set_choice(p, k, field, value, (const char *const []){ "no", "yes" });
 	case PBFT_VALUE_MODEL:
@@ -235,6 +228,8 @@ static int on_key(void *user, const char *section, const char *name,
 		fail(p, p->line, -EINVAL, "there is text before the first section");
 		return 0;
 	}
+	if (p->section == SEC_CLIENT && !strcmp(name, "Name"))
+		return !pbft_parser_marked(p, name, value);
 	for (i = 0; i < tables[p->section].count; i++)
 		if (!strcmp(tables[p->section].keys[i].name, name))
 			break;
@@ -396,6 +391,24 @@ static u32 odd_character(const char *line)
 	return 0;
 }
 
+/* Pass on the @len bytes that follow PBFT_MARK, if they have the form "Key = Value". */
+static void take_marked(struct parser *p, const char *start, size_t len)
+{
+	char line[2 * PBFT_SERVICE_TEXT_LEN], *value, *end;
+
+	snprintf(line, sizeof(line), "%.*s", (int)len, start);
+	cut_comment(line);
+	value = strstr(line, " = ");
+	if (!value)
+		return;
+	*value = 0;
+	value += strlen(" = ");
+	value += strspn(value, BLANKS);
+	for (end = value + strlen(value); end > value && strchr(BLANKS, end[-1]);)
+		*--end = 0;
+	pbft_parser_marked(p, line, value);
+}
+
 /* The callback through which libinih reads: copy the next line into @buf, as fgets() would. */
 static char *next_line(char *buf, int size, void *stream)
 {
@@ -411,15 +424,13 @@ static char *next_line(char *buf, int size, void *stream)
 	p->line++;
 	start = p->text;
 	p->text += len;
-	while (len && (*start == ' ' || *start == '\t')) {
+	/* A file that was pasted from a reply to a message has quotation marks. */
+	while (len && (*start == ' ' || *start == '\t' || *start == '>')) {
 		start++;
 		len--;
 	}
-	if (p->section == SEC_CLIENT &&
-	    !strncmp(start, PBFT_NAME_MARK "Name = ", strlen(PBFT_NAME_MARK "Name = "))) {
-		start += strlen(PBFT_NAME_MARK);
-		len -= strlen(PBFT_NAME_MARK);
-	}
+	if (!strncmp(start, PBFT_MARK, strlen(PBFT_MARK)))
+		take_marked(p, start + strlen(PBFT_MARK), len - strlen(PBFT_MARK));
 	if (strspn(start, BLANKS) >= len || *start == '#' || *start == ';') {
 		/* Pass a blank or comment line as empty, so that it may be of any length. */
 		strcpy(buf, "\n");

@@ -50,6 +50,12 @@ int pbft_parser_fail(struct parser *p, u32 line, int rc, const char *fmt, ...)
 	__attribute__((format(printf, 4, 5)));
 #define fail(...)	pbft_parser_fail(__VA_ARGS__)
 
+/*
+ * Handle the line "@key = @value" after PBFT_MARK (marked.c). It is only a comment unless the
+ * section has that key. Return 0 or p->rc.
+ */
+int pbft_parser_marked(struct parser *p, const char *key, const char *value);
+
 /* Validate the parsed sections as a whole, and move them into p->c. Return 0 or p->rc. */
 int pbft_parser_validate(struct parser *p);
 

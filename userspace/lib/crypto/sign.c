@@ -44,8 +44,8 @@ int pbft_sign_key(u8 sign_key[32], const u8 private_key[32])
 	return finish(pair, NULL, pair && EVP_PKEY_get_raw_public_key(pair, sign_key, &len) == 1);
 }
 
-int pbft_sign(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32],
-	      const struct pbft_digest *what)
+int pbft_sign_bytes(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32], const void *what,
+		    size_t size)
 {
 	EVP_PKEY *pair = pair_of(private_key);
 	EVP_MD_CTX *ctx = EVP_MD_CTX_new();
@@ -53,11 +53,11 @@ int pbft_sign(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32],
 
 	return finish(pair, ctx, pair && ctx &&
 		      EVP_DigestSignInit(ctx, NULL, NULL, NULL, pair) == 1 &&
-		      EVP_DigestSign(ctx, signature, &len, what->b, sizeof(*what)) == 1);
+		      EVP_DigestSign(ctx, signature, &len, what, size) == 1);
 }
 
 /* Return 1 if the signature is valid, 0 if libcrypto rejects it, or -ENOMEM. */
-static int verify_once(const u8 *signature, const u8 *sign_key, const struct pbft_digest *what)
+static int verify_once(const u8 *signature, const u8 *sign_key, const void *what, size_t size)
 {
 	EVP_MD_CTX *ctx = EVP_MD_CTX_new();
 	EVP_PKEY *key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, sign_key, 32);
@@ -65,7 +65,7 @@ static int verify_once(const u8 *signature, const u8 *sign_key, const struct pbf
 
 	if (key && ctx && EVP_DigestVerifyInit(ctx, NULL, NULL, NULL, key) == 1) {
 		errno = 0;
-		ret = EVP_DigestVerify(ctx, signature, PBFT_SIGNATURE_LEN, what->b, sizeof(*what));
+		ret = EVP_DigestVerify(ctx, signature, PBFT_SIGNATURE_LEN, what, size);
 		if (ret < 0 || (!ret && errno == ENOMEM))
 			ret = -ENOMEM;
 	}
@@ -79,8 +79,21 @@ static int verify_once(const u8 *signature, const u8 *sign_key, const struct pbf
  * ENOMEM, which a failed allocation would have set, and if a second attempt rejects the signature
  * too.
  */
+int pbft_verify_bytes(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_key[32],
+		      const void *what, size_t size)
+{
+	return verify_once(signature, sign_key, what, size) ?:
+	       verify_once(signature, sign_key, what, size);
+}
+
+int pbft_sign(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32],
+	      const struct pbft_digest *what)
+{
+	return pbft_sign_bytes(signature, private_key, what->b, sizeof(*what));
+}
+
 int pbft_signature_verify(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_key[32],
 			  const struct pbft_digest *what)
 {
-	return verify_once(signature, sign_key, what) ?: verify_once(signature, sign_key, what);
+	return pbft_verify_bytes(signature, sign_key, what->b, sizeof(*what));
 }

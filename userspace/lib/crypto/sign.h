@@ -22,6 +22,15 @@ int pbft_sign(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32],
 int pbft_signature_verify(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_key[32],
 			  const struct pbft_digest *what);
 
+/*
+ * The same for the text of a signed note. Each is longer than a digest, so neither kind of signature
+ * can pass for the other.
+ */
+int pbft_sign_bytes(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32], const void *what,
+		    size_t size);
+int pbft_verify_bytes(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_key[32],
+		      const void *what, size_t size);
+
 /* SHA-256 of @label, its NUL, and @data. The label provides domain separation. */
 struct pbft_digest pbft_hash_labelled(const char *label, const void *data, size_t len);
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The encoding of the membership, in the state and in replies to clients. */
+#include "lib/health/query.h"
 #include "members.h"
 
 #define N_FIELDS	(sizeof(struct pbft_members_state) / sizeof(u64))
@@ -9,9 +10,17 @@ struct encoding {
 	__le64 field[N_FIELDS];
 	/*
 	 * The cluster files of this epoch and the next, each with a NUL. The second may be empty.
-	 * If there are rules of access control, their text and a NUL follow.
+	 * If there are rules of access control or a ledger, the rules' text and a NUL follow. Then
+	 * comes the ledger, which earlier releases ignore.
 	 */
 	char files[];
+} __packed;
+
+/* The signatures of @signers follow in the order of their ids, and then a NUL. */
+struct ledger_encoding {
+	u8 roster[PBFT_DIGEST_LEN];
+	u8 signing;
+	__le64 signers;
 } __packed;
 
 static struct pbft_digest digest_of(const void *bytes, u32 len)
@@ -32,6 +41,24 @@ static void set_encoding(struct pbft_members *m, void *bytes, u32 len)
 	}
 }
 
+static void add_text(struct buf *out, const char *text)
+{
+	out->lost |= !text;
+	if (text)
+		buf_add(out, text, strlen(text) + 1);
+}
+
+static void add_ledger(struct buf *out, const struct pbft_members_ledger *l)
+{
+	struct ledger_encoding e = { .signing = l->signing, .signers = cpu_to_le64(l->next.signers) };
+
+	memcpy(e.roster, l->roster.b, sizeof(e.roster));
+	buf_add(out, &e, sizeof(e));
+	for_each_replica(id, l->next.signers)
+		buf_add(out, l->next.b[id], PBFT_SIGNATURE_LEN);
+	add_text(out, "");
+}
+
 /*
  * Encode @m, and then decode it again into @m, as a restarted replica would. This refreshes the
  * derived fields, such as the implicit clients. Only the cluster file's parser computes those, so
@@ -40,25 +67,48 @@ static void set_encoding(struct pbft_members *m, void *bytes, u32 len)
 int pbft_members_encode(struct pbft_members *m)
 {
 	char *now = pbft_cluster_text(m->now), *next = m->next ? pbft_cluster_text(m->next) : strdup("");
-	const u32 rules = m->rules ? strlen(m->rules->text) + 1 : 0;
-	const u32 len =
-		now && next ? sizeof(struct encoding) + strlen(now) + strlen(next) + 2 + rules : 0;
-	struct encoding *e = len ? malloc(len) : NULL;
+	const bool has_ledger = pbft_digest_is_set(&m->ledger.roster);
+	struct encoding e = {};
 	u64 field[N_FIELDS];
+	struct buf out = {};
 	int rc = -ENOMEM;
 
-	if (e) {
-		memcpy(field, &m->is, sizeof(field));
-		for (u32 i = 0; i < N_FIELDS; i++)
-			e->field[i] = cpu_to_le64(field[i]);
-		memcpy(stpcpy(stpcpy(e->files, now) + 1, next) + 1, pbft_rules_text(m->rules), rules);
-		memcpy(e->digest, digest_of(e, len).b, sizeof(e->digest));
-		rc = pbft_members_decode(m, e, len);
+	memcpy(field, &m->is, sizeof(field));
+	for (u32 i = 0; i < N_FIELDS; i++)
+		e.field[i] = cpu_to_le64(field[i]);
+	buf_add(&out, &e, sizeof(e));
+	add_text(&out, now);
+	add_text(&out, next);
+	if (m->rules || has_ledger)
+		add_text(&out, pbft_rules_text(m->rules));
+	if (has_ledger)
+		add_ledger(&out, &m->ledger);
+	if (!out.lost) {
+		memcpy(out.data, digest_of(out.data, out.len).b, sizeof(e.digest));
+		rc = pbft_members_decode(m, out.data, out.len);
 	}
-	free(e);
+	buf_free(&out);
 	free(now);
 	free(next);
 	return rc;
+}
+
+static int parse_ledger(struct pbft_members_ledger *l, const char *at, size_t len)
+{
+	const struct ledger_encoding *e = (const void *)at;
+
+	if (len <= sizeof(*e) ||
+	    len != sizeof(*e) + hweight64(le64_to_cpu(e->signers)) * PBFT_SIGNATURE_LEN + 1)
+		return -EBADMSG;
+	memcpy(l->roster.b, e->roster, sizeof(e->roster));
+	l->signing = e->signing;
+	l->next.signers = le64_to_cpu(e->signers);
+	at += sizeof(*e);
+	for_each_replica(id, l->next.signers) {
+		memcpy(l->next.b[id], at, PBFT_SIGNATURE_LEN);
+		at += PBFT_SIGNATURE_LEN;
+	}
+	return 0;
 }
 
 /* Check the invariants that members.c relies on. */
@@ -67,7 +117,7 @@ static bool is_consistent(const struct pbft_members *m)
 	const u32 count = pbft_cluster_members(m->now);
 
 	if (!m->next)
-		return !m->is.next.end && !m->is.next.replaces;
+		return !pbft_members_final(m) && !m->is.next.replaces;
 	for (u32 i = 0; i < count; i++)
 		if (!pbft_cluster_serial(m->next, m->now->replicas[i].serial))
 			return false;
@@ -77,7 +127,7 @@ static bool is_consistent(const struct pbft_members *m)
 
 static int parse(struct pbft_members *m, const struct encoding *e, u32 len)
 {
-	const char *end = (const char *)e + len, *next, *rules;
+	const char *end = (const char *)e + len, *next, *rules, *ledger;
 	char why[PBFT_REFUSAL_MAX];
 	u64 field[N_FIELDS];
 	int rc;
@@ -96,6 +146,9 @@ static int parse(struct pbft_members *m, const struct encoding *e, u32 len)
 	rules = next + strlen(next) + 1;
 	if (!rc && rules != end)
 		rc = pbft_rules_parse(&m->rules, rules, why);
+	ledger = rules == end ? end : rules + strlen(rules) + 1;
+	if (!rc && ledger != end)
+		rc = parse_ledger(&m->ledger, ledger, end - ledger);
 	return rc == -ENOMEM ? rc : rc || !m->now->n_admins || !is_consistent(m) ? -EBADMSG : 0;
 }
 

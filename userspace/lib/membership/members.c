@@ -2,7 +2,8 @@
 /*
  * The life cycle of a membership change. It begins when administrators sign it, or when the voters
  * agree that one of them has failed. Each member then submits a READY operation to say that it can
- * run the new configuration. When enough members have done so, the epoch ends.
+ * run the new configuration. When enough members have done so, the voters sign the next epoch's
+ * roster, and then their epoch ends.
  */
 #include <inttypes.h>
 
@@ -49,7 +50,7 @@ static u64 voters_of_both(const struct pbft_members *m)
 
 u64 pbft_members_awaited(const struct pbft_members *m)
 {
-	if (!m->next || m->is.next.end)
+	if (!m->next || pbft_members_final(m))
 		return 0;
 	return m->is.next.replaces ? low_bits(pbft_cluster_members(m->now)) : voters_of_both(m);
 }
@@ -88,6 +89,7 @@ static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time
 	m->next = next;
 	memset(&m->is.next, 0, sizeof(m->is.next));
 	m->is.next.since = next ? time : 0;
+	m->ledger = (struct pbft_members_ledger){ .roster = m->ledger.roster };
 	m->changed = true;
 }
 
@@ -189,20 +191,26 @@ static int begin_replacing(struct pbft_members *m, u64 time)
 	return 0;
 }
 
+static void end_epoch(struct pbft_members *m, u64 seq)
+{
+	m->is.next.end = pbft_epoch_end(seq, m->now->cfg.l, m->now->cfg.k, m->next->cfg.k);
+}
+
 static int advance(struct pbft_members *m, const struct pbft_log_head *head)
 {
 	const u64 replaces = m->is.next.replaces, time = head->time;
 
 	if (!m->next)
 		return begin_replacing(m, time);
-	if (m->is.next.end)
+	if (pbft_members_final(m))
 		return 0;
 	if (time - m->is.next.since > PBFT_CHANGE_TTL ||
 	    (replaces && !(pbft_members_missed(m, time) & BIT_ULL(replaces - 1)))) {
 		set_next(m, NULL, time);
 	} else if ((replaces ? is_replaced : is_final)(m, pbft_members_reported(m, time), time)) {
-		m->is.next.end =
-			pbft_epoch_end(head->seq, m->now->cfg.l, m->now->cfg.k, m->next->cfg.k);
+		m->ledger.signing = pbft_digest_is_set(&m->ledger.roster);
+		if (!m->ledger.signing)
+			end_epoch(m, head->seq);
 		m->changed = true;
 	}
 	return 0;
@@ -237,14 +245,30 @@ static void pull_back(struct pbft_members *m, u64 *at, u32 count, u64 time)
 	}
 }
 
+static int begin_epoch(struct pbft_members *m, u64 time)
+{
+	struct buf roster = {};
+	bool lost = false;
+
+	if (m->ledger.signing) {
+		pbft_members_next_roster(m, &roster);
+		m->ledger.roster = pbft_roster_hash(span_of(&roster));
+		lost = roster.lost;
+		buf_free(&roster);
+	}
+	swap(m->now, m->next);
+	set_next(m, NULL, time);
+	m->is = (struct pbft_members_state){ .replaced_at = m->is.replaced_at };
+	return lost ? -ENOMEM : 0;
+}
+
 int pbft_members_batch(struct pbft_members *m, const struct pbft_log_head *head)
 {
 	if (!m->now)
 		return 0;
 	if (!pbft_epoch_executes(m->is.next.end, head->seq)) {
-		swap(m->now, m->next);
-		set_next(m, NULL, head->time);
-		m->is = (struct pbft_members_state){ .replaced_at = m->is.replaced_at };
+		if (begin_epoch(m, head->time))
+			return -ENOMEM;
 	} else if (has_lingered(m->now, m->first_removed, head->seq)) {
 		drop_removed(m->now, head->seq);
 		m->changed = true;
@@ -270,6 +294,8 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 	/* These texts are results, so they stay as the releases of those versions had them. */
 	if (!pbft_has_rule(m->version, ROLES) && pbft_change_edits_rules(ch))
 		return pbft_refusal(why, "roles need cluster version 3, which begins once every voter is up, runs this release and has state format 2 (pbftd --migrate): see the voters' logs");
+	if (!pbft_has_rule(m->version, LEDGER) && pbft_change_version(ch) == PBFT_SINCE_LEDGER)
+		return pbft_refusal(why, "owners need cluster version 7, which begins once every voter is up and runs this release: see pbftctl doctor");
 	if (!pbft_has_rule(m->version, SHARES) && pbft_change_version(ch) == PBFT_SINCE_SHARES)
 		return pbft_refusal(why, "a share needs cluster version 6, which begins once every voter is up, and runs the daemon and module of this release: see pbftctl doctor");
 	if (!pbft_has_rule(m->version, NAMES) && pbft_change_version(ch) == PBFT_SINCE_NAMES)
@@ -280,6 +306,9 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 	if (m->is.next.end)
 		return pbft_refusal(why, "epoch %u is ending with batch %" PRIu64 ", and that is final: wait for the next epoch",
 				    m->now->cfg.epoch, m->is.next.end);
+	if (m->ledger.signing)
+		return pbft_refusal(why, "epoch %u is ending, and that is final: wait for the next epoch",
+				    m->now->cfg.epoch);
 	if (drops && !m->next)
 		return pbft_refusal(why, "no change is pending, so there is none to drop");
 	/*
@@ -367,6 +396,29 @@ int pbft_members_ready(struct pbft_members *m, u32 client, const struct pbft_mem
 	m->is.next.ready_at[who->id] = head->time;
 	m->changed = true;
 	return advance(m, head);
+}
+
+int pbft_members_endorse(struct pbft_members *m, u32 client, const u8 *signature,
+			 const struct pbft_log_head *head)
+{
+	const struct pbft_node *who = pbft_cluster_member_of_client(m->now, client);
+	struct pbft_note_signatures *s = &m->ledger.next;
+	struct pbft_roster signers;
+	struct buf text = {};
+	int ret;
+
+	if (!who || !m->ledger.signing || m->is.next.end || s->signers & BIT_ULL(who->id))
+		return -EINVAL;
+	pbft_roster_of(&signers, m->now, &m->ledger.roster);
+	pbft_members_next_roster(m, &text);
+	ret = text.lost ? -ENOMEM : pbft_note_add(s, &signers, who->id, signature, span_of(&text));
+	buf_free(&text);
+	if (ret <= 0)
+		return ret ?: -EINVAL;
+	if (pbft_note_has_quorum(&signers, s->signers))
+		end_epoch(m, head->seq);
+	m->changed = true;
+	return 0;
 }
 
 int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_members_missing *w,

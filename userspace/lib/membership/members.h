@@ -11,6 +11,7 @@
 
 #include "lib/util/clock.h"
 #include "lib/certificate/certificate.h"
+#include "lib/ledger/note.h"
 #include "rules.h"
 
 /*
@@ -47,11 +48,21 @@ struct pbft_members_state {
 		 */
 		u64 enough_at;
 		/*
-		 * The last batch of this epoch. It is 0 as long as the membership change can be
-		 * cancelled.
+		 * The last batch of this epoch. It is 0 until the membership change is final, and
+		 * its roster is signed.
 		 */
 		u64 end;
 	} next;
+};
+
+/*
+ * The voters sign the next epoch's roster before theirs ends, so the chain of rosters has no gap
+ * (lib/ledger/chain.h). They submit their signatures as operations.
+ */
+struct pbft_members_ledger {
+	struct pbft_digest roster;	/* the hash of this epoch's; zero before cluster version 7 */
+	bool signing;			/* the pending change is final, and its roster is fixed */
+	struct pbft_note_signatures next;
 };
 
 /*
@@ -64,6 +75,7 @@ struct pbft_members {
 	/* The enabled cluster version, or 0. It is not encoded: set it before an operation. */
 	u32 version;
 	struct pbft_members_state is;
+	struct pbft_members_ledger ledger;
 	/*
 	 * Revoked clients stay listed in @now for a while. This is the sequence number at which the
 	 * first of them was revoked, or 0 if there is none.
@@ -101,6 +113,9 @@ enum pbft_members_type {
 	PBFT_MEMBERS_SHOW,
 	/* The result is the enabled cluster version in one byte, or before version 3 a refusal. */
 	PBFT_MEMBERS_VERSION,
+	PBFT_MEMBERS_ENDORSE,	/* the body is a voter's signature of the next roster */
+	/* The body is a le32. The result has that piece of the chain, or nothing after the last. */
+	PBFT_MEMBERS_ROSTERS,
 };
 
 struct pbft_members_ready {
@@ -143,6 +158,15 @@ int pbft_members_ready(struct pbft_members *m, u32 client, const struct pbft_mem
 		       const struct pbft_log_head *head);
 int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_members_missing *w,
 			 const struct pbft_log_head *head);
+int pbft_members_endorse(struct pbft_members *m, u32 client, const u8 *signature,
+			 const struct pbft_log_head *head);
+
+/* Can the pending change no longer be dropped? */
+static inline bool pbft_members_final(const struct pbft_members *m)
+{
+	return m->is.next.end || m->ledger.signing;
+}
+
 /*
  * Each function returns a bitmap of members, by their ids in this epoch.
  *
@@ -158,6 +182,20 @@ u64 pbft_members_missed(const struct pbft_members *m, u64 time);
 bool pbft_members_serves(const struct pbft_members *m, u32 client);
 /* Return the role of @client, which may be a sub-client, or NULL if it has none. */
 const struct pbft_role *pbft_members_role(const struct pbft_members *m, u32 client);
+
+/* ---- founding.c: these return 0, -ENOMEM, or -EINVAL with a message in @why ------------ */
+
+/*
+ * Begin the ledger of @m. Give it the roles of a founding file, and the fingerprint of m->now. Append
+ * the first roster to @roster unless that is NULL.
+ */
+int pbft_members_found(struct pbft_members *m, struct buf *roster, char *why);
+/* Prepare @m for that, from a founding @file. Refuse one that was edited. */
+int pbft_members_of_file(struct pbft_members *m, const struct pbft_cluster *file, char *why);
+/* Append the text of the next epoch's roster to @out. The caller checks out->lost. */
+void pbft_members_next_roster(const struct pbft_members *m, struct buf *out);
+/* Append that roster with its signatures, which is the next link of the chain. */
+void pbft_members_next_link(const struct pbft_members *m, struct buf *out);
 
 /* ---- encode.c: these return 0, -ENOMEM or -EBADMSG ---------------------------------- */
 

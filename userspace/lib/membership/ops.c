@@ -25,13 +25,10 @@ struct pbft_digest pbft_ready_digest(const struct pbft_members_ready *r)
 
 struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file)
 {
-	char *text = pbft_cluster_text(file);
 	struct pbft_digest d;
 
-	if (!text)
+	if (pbft_cluster_digest(file, &d))
 		return NULL;
-	d = pbft_hash_labelled("pbft file v1", text, strlen(text));
-	free(text);
 	return pbft_cert_new(pbft_cert_id(file, PBFT_CERT_BOOTSTRAP), NULL, &d, "");
 }
 
@@ -79,8 +76,12 @@ static int bootstrap(struct pbft_members *m, const struct pbft_cluster *file,
 	if (rc <= 0)
 		return rc ?: -EINVAL;
 	rc = pbft_cluster_copy(&m->now, file, NULL, 0);
-	m->changed = !rc;
-	return rc;
+	if (rc)
+		return rc;
+	/* The certificate does not cover this line. pbft_members_found() computes it. */
+	m->now->fingerprint = (struct pbft_digest){};
+	m->changed = true;
+	return 0;
 }
 
 static int change(struct pbft_members *m, const void *text, u32 len, const struct pbft_log_head *head)
@@ -121,6 +122,8 @@ static int dispatch(struct pbft_members *m, u32 client, const struct pbft_log_he
 		return pbft_members_ready(m, client, body, head);
 	if (type == PBFT_MEMBERS_MISSING && len == sizeof(struct pbft_members_missing))
 		return pbft_members_missing(m, client, body, head);
+	if (type == PBFT_MEMBERS_ENDORSE && len == PBFT_SIGNATURE_LEN)
+		return pbft_members_endorse(m, client, body, head);
 	if (type == PBFT_MEMBERS_SHOW && len == sizeof(struct pbft_members_show))
 		return show(m, body, out);
 	if (type == PBFT_MEMBERS_VERSION && m->version) {

@@ -39,6 +39,7 @@ enum {
 	PBFT_SINCE_EXACT_REDIS = 7,	/* redis counts writes, and flushes at once */
 	PBFT_SINCE_GRANTED_RIGHTS = 7,	/* where roles are in use, a new client needs an assignment */
 	PBFT_SINCE_RESULT_AGE = 7,	/* a stored result is dropped after a while */
+	PBFT_SINCE_LEDGER = 7,		/* rosters and owners; mvcc has authors and proofs */
 };
 
 /* The highest version that this release knows. The tests read it from this line. */

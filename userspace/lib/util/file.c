@@ -183,3 +183,11 @@ int pbft_file_replace_nosync(const char *path, const void *data, size_t len)
 {
 	return pbft_file_write(path, data, len, 0600, PBFT_FILE_INHERIT);
 }
+
+struct pbft_path pbft_path_in(const char *dir, const char *name)
+{
+	struct pbft_path path;
+
+	snprintf(path.s, sizeof(path.s), "%s/%s", dir, name);
+	return path;
+}

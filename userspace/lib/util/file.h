@@ -7,6 +7,12 @@
 #include <linux/types.h>
 #include <sys/types.h>
 
+struct pbft_path {
+	char s[PATH_MAX + NAME_MAX];
+};
+
+struct pbft_path pbft_path_in(const char *dir, const char *name);
+
 /*
  * Read the file @path into *@data, which the caller frees and which has space for a NUL after the
  * contents. Return -EFBIG if the file has more than @max bytes.

@@ -21,6 +21,14 @@ static u32 short_id(const struct pbft_digest *id)
 	return pbft_be32_get(id->b);
 }
 
+/* Has a state begun with the members of a founding file, and without a snapshot? */
+static bool is_founded(const struct pbft_digest *snapshot, const struct pbft_digest *id)
+{
+	const struct pbft_digest empty = pbft_origin_id(&(struct pbft_digest){});
+
+	return !pbft_digest_is_set(snapshot) && pbft_digest_is_set(id) && !pbft_digest_eq(id, &empty);
+}
+
 static void send_origin(struct pbft_origin_check *c, u64 peers, const struct pbft_origin *ours,
 			bool is_answer)
 {
@@ -45,7 +53,7 @@ static void decide(struct pbft_origin_check *c, const struct pbft_origin *ours)
 				 version);
 		c->decided = true;
 	} else if (!pbft_is_quorum(v, pbft_all_voters(v) & ~c->fetchable)) {
-		pbft_log(LOG_NOTICE, "the log of %s has begun with an earlier release or a restore: this replica executes nothing until it has fetched a state",
+		pbft_log(LOG_NOTICE, "the log of %s has begun with a founding file, an earlier release or a restore: this replica executes nothing until it has fetched a state",
 			 REPLICAS(c->fetchable));
 		c->st->awaits_repair = true;
 		c->backend->lost = true;	/* bind again, without a state */
@@ -83,12 +91,13 @@ int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 static void report(struct pbft_origin_check *c, u32 peer, const struct pbft_origin *ours,
 		   const struct pbft_xfer_origin *m)
 {
-	static const struct pbft_digest none;
-
-	if (!ours->restores || c->reported & BIT_ULL(peer))
+	if (c->reported & BIT_ULL(peer))
 		return;
 	c->reported |= BIT_ULL(peer);
-	if (pbft_digest_eq(&m->snapshot, &none))
+	if (!ours->restores)
+		pbft_log(LOG_ERR, "replica %u has begun with another founding file than this one: compare the fingerprints that pbftctl check prints",
+			 peer);
+	else if (!pbft_digest_is_set(&m->snapshot))
 		pbft_log(LOG_WARNING, "replica %u was not restored from a snapshot, but this one was (snapshot %08x): the two cannot work together until that replica has the restored state",
 			 peer, short_id(&ours->snapshot));
 	else if (pbft_digest_eq(&m->snapshot, &ours->snapshot))
@@ -109,7 +118,7 @@ int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const struct p
 {
 	struct pbft_origin ours;
 	struct pbft_digest later;
-	bool same, earlier;
+	bool same, earlier, binding;
 	int rc;
 
 	if (len != sizeof(*m))
@@ -123,16 +132,32 @@ int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const struct p
 	later = pbft_origin_id(&m->id);
 	earlier = pbft_digest_eq(&later, &ours.id);
 	later = pbft_origin_id(&ours.id);
+	/* Otherwise our state is only an empty one, which the peers' may replace. */
+	binding = ours.restores ||
+		  (is_founded(&ours.snapshot, &ours.id) && is_founded(&m->snapshot, &m->id));
 	/* The same restore by another release is no mistake. */
-	if (!same && !earlier && !pbft_digest_eq(&later, &m->id))
+	if (binding && !same && !earlier && !pbft_digest_eq(&later, &m->id))
 		report(c, peer, &ours, m);
 	if (!c->waits)
 		return 0;
 	c->same = with_peer(c->same, peer, same);
 	c->other = with_peer(c->other, peer, !same);
-	c->fetchable = with_peer(c->fetchable, peer, !same && (earlier || !ours.restores));
+	c->fetchable = with_peer(c->fetchable, peer, !same && (earlier || !binding));
 	decide(c, &ours);
 	return 0;
+}
+
+static int give_up(struct pbft_origin_check *c, const struct pbft_origin *ours)
+{
+	if (ours->restores)
+		snprintf(c->st->err, sizeof(c->st->err),
+			 "the state differs from that of %.200s, so no quorum can agree on snapshot %08x, from which this replica was restored: restore all replicas from one snapshot with one cluster file",
+			 REPLICAS(c->other), short_id(&ours->snapshot));
+	else
+		snprintf(c->st->err, sizeof(c->st->err),
+			 "the founding file differs from that of %.200s, so no quorum can agree on it: compare the fingerprints, and found the cluster again",
+			 REPLICAS(c->other));
+	return -ESTALE;
 }
 
 int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now)
@@ -144,12 +169,8 @@ int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now)
 		return 0;
 	c->ask_at = now + ASK_INTERVAL;
 	rc = pbft_store_origin(c->st, &ours);
-	if (!rc && c->fail_at && now >= c->fail_at) {
-		snprintf(c->st->err, sizeof(c->st->err),
-			 "the state differs from that of %.200s, so no quorum can agree on snapshot %08x, from which this replica was restored: restore all replicas from one snapshot with one cluster file",
-			 REPLICAS(c->other), short_id(&ours.snapshot));
-		rc = -ESTALE;
-	}
+	if (!rc && c->fail_at && now >= c->fail_at)
+		rc = give_up(c, &ours);
 	/* Our own weight may be a quorum. */
 	if (!rc)
 		decide(c, &ours);

@@ -6,7 +6,7 @@
  *
  * If the peers' log has begun otherwise, for example by the rules of an earlier cluster version, an
  * empty replica fetches a state. So does one whose restore an earlier release has done for the
- * peers. One that was restored differently exits.
+ * peers. One that was restored differently, or has another founding file, exits.
  */
 #ifndef PBFT_PBFTD_APP_ORIGIN_CHECK_H
 #define PBFT_PBFTD_APP_ORIGIN_CHECK_H

@@ -19,7 +19,8 @@ static const char *first_difference(const char *text, const char *other)
 
 /*
  * Return @c as text, for comparing cluster files. Leave out revoked clients, because they are
- * eventually dropped from the agreed file, and that must not count as a difference.
+ * eventually dropped from the agreed file, and that must not count as a difference. Nor must
+ * what an upgrade or a restore by hand adds.
  */
 static char *text_without_revoked(const struct pbft_cluster *c)
 {
@@ -33,6 +34,8 @@ static char *text_without_revoked(const struct pbft_cluster *c)
 		if (!copy->clients[i].removed)
 			copy->clients[kept++] = copy->clients[i];
 	copy->n_clients = kept;
+	copy->fingerprint = (struct pbft_digest){};
+	copy->restored = (struct pbft_restored){};
 	text = pbft_cluster_text(copy);
 	pbft_cluster_close(copy);
 	return text;

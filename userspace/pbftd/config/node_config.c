@@ -190,6 +190,9 @@ static int find_self(struct pbft_node_config *p)
 	if (derive_sign_key(p, p->sign_key, p->key))
 		return -EIO;
 	p->self = pbft_cluster_member(p->cluster, p->sign_key);
+	if (p->self && !p->own && memcmp(p->self->public_key, public_key, sizeof(public_key)))
+		return refuse(p, -EKEYREJECTED, "%s: replica %u has the SignKey of %s, but not its PublicKey: were the SignKeys given to pbftctl found in the order of the replicas?",
+			      u->cluster_path, p->self->id, u->key_path);
 	if (node && !p->self && !p->own)
 		return refuse(p, -EKEYREJECTED, "%s: no replica has the SignKey of %s: pbftctl pubkey --sign prints it",
 			      u->cluster_path, u->key_path);

@@ -95,6 +95,23 @@ static u32 make_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 no
 	return pbft_members_op(op, PBFT_MEMBERS_READY, &r, sizeof(r)) + 1;
 }
 
+static u32 make_endorsement(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
+{
+	const struct pbft_members *m = &s->members;
+	u8 signature[PBFT_SIGNATURE_LEN];
+	struct buf roster = {};
+	bool good;
+
+	if (!m->ledger.signing || m->is.next.end || !pbft_is_voter(&s->config) ||
+	    m->ledger.next.signers & BIT_ULL(s->config.self->id))
+		return 0;
+	*due = now + RETRY_INTERVAL;
+	pbft_members_next_roster(m, &roster);
+	good = !roster.lost && !pbft_sign_bytes(signature, s->config.key, roster.data, roster.len);
+	buf_free(&roster);
+	return good ? pbft_members_op(op, PBFT_MEMBERS_ENDORSE, signature, sizeof(signature)) : 0;
+}
+
 static u32 make_missing(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	const struct pbft_members_missing w = {
@@ -128,7 +145,7 @@ static u32 (*const op_builders[])(struct pbft_manager *s, struct pbft_members_op
 				  u64 *due) = {
 	[PBFT_MEMBERS_PAD] = make_pad,	   [PBFT_MEMBERS_BOOTSTRAP] = make_bootstrap,
 	[PBFT_MEMBERS_READY] = make_ready, [PBFT_MEMBERS_MISSING] = make_missing,
-	[PBFT_MEMBERS_SHOW] = make_show,
+	[PBFT_MEMBERS_SHOW] = make_show,   [PBFT_MEMBERS_ENDORSE] = make_endorsement,
 };
 
 /* ---- submitting the operations --------------------------------------------------------- */

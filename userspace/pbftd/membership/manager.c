@@ -88,13 +88,14 @@ static int read_state(struct pbft_manager *s)
 /*
  * Is the cluster file @c newer than the file in use? Compare the sequence numbers of their last
  * membership changes. On a tie, the file with fewer clients is newer, because the entries of
- * revoked clients are deleted some time after the change.
+ * revoked clients are deleted some time after the change. The fingerprint needs no change either.
  */
 static bool is_later(const struct pbft_cluster *c, const struct pbft_node_config *p)
 {
 	if (c->change != p->cluster->change)
 		return c->change > p->cluster->change;
-	return !p->own || c->n_clients < p->cluster->n_clients;
+	return !p->own || c->n_clients < p->cluster->n_clients ||
+	       pbft_cluster_precedes(p->cluster, c);
 }
 
 /*

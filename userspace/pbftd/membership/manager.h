@@ -18,7 +18,7 @@ struct pbft_member_client {
 	bool busy;
 	u8 type;			/* type of the operation in flight */
 	/* When each type of membership operation may be submitted next. */
-	u64 due[PBFT_MEMBERS_SHOW + 1];
+	u64 due[PBFT_MEMBERS_ENDORSE + 1];
 	struct pbft_members_fetch fetch;
 	/* The pending membership change, and when we first saw it. */
 	u64 change, asked_at;

@@ -15,6 +15,7 @@
 #include "store/evidence.h"
 #include "store/cache.h"
 #include "store/format.h"
+#include "store/members_record.h"
 #include "store/offline.h"
 #include "store/origin.h"
 #include "store/replace/install.h"
@@ -82,14 +83,16 @@ static int open_dbis(struct pbft_store *st, bool create)
 	       open_optional(st, "keys", &st->keys);
 }
 
-/* The origin record shows the peers by which rules the log has begun (store/origin.h). */
+/* The origin record shows the peers on which state the log has begun (store/origin.h). */
 static int write_version(struct pbft_store *st)
 {
-	static const struct pbft_digest none;
-	const struct pbft_origin origin = { .id = pbft_origin_id(&none) };
+	const struct pbft_cluster *file = st->opts.founding;
+	const struct pbft_origin origin = {
+		.id = pbft_origin_id(file ? &file->fingerprint : &(struct pbft_digest){}),
+	};
 
 	return pbft_store_enable_version(st, PBFT_CLUSTER_VERSION_MAX) ?:
-	       pbft_store_set_origin(st, &origin);
+	       pbft_store_set_origin(st, &origin) ?: file ? pbft_store_found(st, file) : 0;
 }
 
 static int write_fresh(struct pbft_store *st)

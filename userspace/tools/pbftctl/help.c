@@ -9,14 +9,16 @@ static const struct group {
 	const struct command *commands[14];	/* ends with NULL */
 } groups[] = {
 	{ "Look at the cluster", { &cmd_cluster, &cmd_doctor, &cmd_members } },
-	{ "Set it up, and change it", { &cmd_init, &cmd_join, &cmd_begin, &cmd_invite, &cmd_apply } },
+	{ "Set it up, and change it", {
+		&cmd_card, &cmd_init, &cmd_check, &cmd_join, &cmd_begin, &cmd_invite, &cmd_apply,
+	} },
 	{ "Look after a replica, on its machine", {
 		&cmd_snapshot, &cmd_top, &cmd_show, &cmd_wait, &cmd_step_down, &cmd_compact, &cmd_recover,
 	} },
 	{ "Make a change that several administrators sign", { &cmd_change, &cmd_sign, &cmd_submit } },
 	{ "Examine a replica in depth", { &cmd_monitor, &cmd_trace, &cmd_journal } },
 	{ "Set up by hand", {
-		&cmd_genkey, &cmd_pubkey, &cmd_genconf, &cmd_check, &cmd_found, &cmd_setconf,
+		&cmd_genkey, &cmd_pubkey, &cmd_genconf, &cmd_found, &cmd_setconf,
 		&cmd_syncconf, &cmd_reload, &cmd_showconf, &cmd_rotate_key, &cmd_up, &cmd_down, &cmd_del,
 	} },
 };

@@ -57,7 +57,7 @@ struct import_options {
 
 #define IMPORT_ARGS	"[--without-auth] [--ignore-alarm]"
 #define IMPORT_OPTIONS(o) \
-	{ .name = "without-auth", .flag = &(o)->without_auth }, \
+	{ .name = "without-auth", .flag = &(o)->without_auth, .claims = 1 }, \
 	{ .name = "ignore-alarm", .flag = &(o)->ignore_alarm }
 
 /* Let the reading of @f fail if it needs a decision that is not among the @accepted ones. */

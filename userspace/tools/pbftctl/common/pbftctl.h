@@ -15,7 +15,7 @@ enum exit_status {
 	EXIT_USAGE = 2,
 	EXIT_TIMEOUT = 3,
 	EXIT_FINDINGS = 4,		/* the cluster works, but something is wrong */
-	EXIT_UNSIGNED = 4,		/* of apply: more administrators must sign */
+	EXIT_UNSIGNED = 4,		/* of apply and invite: more administrators must sign */
 	EXIT_STALLED = 5,
 };
 
@@ -31,7 +31,7 @@ extern const struct command cmd_check, cmd_cluster, cmd_del, cmd_doctor, cmd_dow
 	cmd_genkey, cmd_journal, cmd_monitor, cmd_pubkey, cmd_recover, cmd_reload, cmd_rotate_key,
 	cmd_setconf, cmd_show, cmd_showconf, cmd_syncconf, cmd_top, cmd_trace, cmd_up, cmd_wait;
 extern const struct command cmd_apply, cmd_change, cmd_found, cmd_members, cmd_sign, cmd_submit;
-extern const struct command cmd_begin, cmd_init, cmd_invite, cmd_join;
+extern const struct command cmd_begin, cmd_card, cmd_init, cmd_invite, cmd_join;
 extern const struct command cmd_compact, cmd_snapshot, cmd_step_down;
 
 /* Flush the output, and return the exit status: @rc, or EXIT_FAILED if output was lost. */
@@ -51,6 +51,9 @@ int usage_error(const struct command *cmd, const char *fmt, ...)
 /* The option --timeout, which sets a CLOCK_MONOTONIC *@deadline. */
 #define TIMEOUT_OPTION(deadline)	{ "timeout", .parse = parse_deadline, .to = (deadline) }
 const char *parse_deadline(void *deadline, const char *text);
+/* The option --fingerprint, which sets a struct pbft_digest. */
+#define FINGERPRINT_OPTION(digest)	{ "fingerprint", .parse = parse_fingerprint, .to = (digest) }
+const char *parse_fingerprint(void *digest, const char *text);
 
 /*
  * Parse the options, which may be at any position, and store @min to @max positional arguments in
@@ -146,6 +149,13 @@ int find_client(const struct command *cmd, const struct pbft_cluster *c, const c
 /* Load the cluster file that the daemon of @instance keeps. Without one, @c is empty. */
 void load_client_names(struct pbft_cluster *c, const char *instance);
 
+/* ---- ledger_json.c -------------------------------------------------------- */
+
+/* A digest that is zero becomes an empty string. */
+void put_digest(struct json_object *o, const char *key, const struct pbft_digest *d);
+/* Add the object "restored", if the cluster has begun with a snapshot. */
+void put_restored(struct json_object *o, const struct pbft_restored *r);
+
 /* ---- activity.c: daemons that run no replica ------------------------------ */
 
 struct pbft_activity;
@@ -159,14 +169,8 @@ const char *only_service(void);
 
 /* ---- change.c: an int result is 0, or an exit status after an error ------ */
 
-struct pbft_change;
-
-struct key_proofs;
-
 /* Like find_cluster(), but fail if the cluster file has no administrators. */
 int find_with_admins(const struct command *cmd, struct pbft_cluster *c, const char *path);
-int load_change(const struct command *cmd, struct pbft_change *ch, struct key_proofs *proofs,
-		const char *path);
 
 /* ---- wait.c --------------------------------------------------------------- */
 

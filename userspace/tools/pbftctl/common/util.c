@@ -90,6 +90,22 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 	return 0;
 }
 
+/* People copy the whole line of pbftctl check, or write the digits in groups. */
+const char *parse_fingerprint(void *digest, const char *text)
+{
+	char digits[2 * PBFT_DIGEST_LEN + 2], *to = digits;
+
+	if (!strncmp(text, "fingerprint ", strlen("fingerprint ")))
+		text += strlen("fingerprint ");
+	for (; *text && to < digits + sizeof(digits) - 1; text++)
+		if (!strchr(" \t\r\n:-", *text))
+			*to++ = *text;
+	*to = 0;
+	if (pbft_digest_from_text(digest, digits) && pbft_digest_is_set(digest))
+		return NULL;
+	return "all 64 hexadecimal digits of a fingerprint";
+}
+
 int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 		 const char *path)
 {

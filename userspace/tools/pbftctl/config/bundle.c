@@ -8,13 +8,14 @@
 #include <inttypes.h>
 
 #include "bundle.h"
-#include "lib/crypto/sign.h"
+#include "lib/ledger/roster.h"
+#include "lib/membership/card.h"
 #include "lib/util/file.h"
 #include "lib/util/hex.h"
 #include "lib/util/text.h"
 
 #define MARK		BUNDLE_MARK
-#define FIRST_LINE	MARK "1. It has a private key: see pbftctl join."
+#define FIRST_LINE	MARK "%u. It has a private key: see pbftctl join."
 /* The bundles of an earlier release have this comment, outside the checksum. */
 #define RETAIN_LINE	"# Replicas join with --retain " DEFAULT_RETAIN "."
 #define WHAT_IS_IT	"a bundle is a file such as cluster/m1.bundle, which pbftctl init or invite writes on the workstation"
@@ -24,7 +25,19 @@ static const char *const roles[] = {
 	[BUNDLE_VOTER] = "voter", [BUNDLE_STANDBY] = "standby", [BUNDLE_CLIENT] = "client",
 };
 
-/* Return the text of @c without the clients' names, as earlier releases print it. */
+/*
+ * An earlier release would begin a cluster without the roles of its founding file. So a voter's
+ * bundle then has format 2, whose checksum covers all lines.
+ */
+static u32 format_of(const struct bundle *b, const struct pbft_cluster *c)
+{
+	for (u32 i = 0; b->role == BUNDLE_VOTER && i < c->n_clients; i++)
+		if (c->clients[i].role[0])
+			return 2;
+	return 1;
+}
+
+/* Return the text of @c without the marked lines, as earlier releases print it. */
 static char *unnamed_text(const struct pbft_cluster *c)
 {
 	char *text = pbft_cluster_text(c), *to = text;
@@ -41,7 +54,7 @@ static char *unnamed_text(const struct pbft_cluster *c)
 
 static void checksum(char hex[17], const struct bundle *b, const struct pbft_cluster *c)
 {
-	char *text = unnamed_text(c);
+	char *text = format_of(b, c) == 1 ? unnamed_text(c) : pbft_cluster_text(c);
 	const __le64 time = cpu_to_le64(b->time), revision = cpu_to_le64(b->revision);
 	const u8 role = b->role;
 	const struct pbft_iov iov[] = {
@@ -61,10 +74,12 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 	char key[PBFT_KEY_TEXT_LEN + 1], sum[17], start[200] = "", err[512], *text;
 	struct pbft_cluster c;
 	int len, rc;
+	u32 format;
 
 	if (pbft_cluster_parse(&c, path, b->cluster_text, err, sizeof(err)))
 		return failed(cmd, "%s", err);
 	checksum(sum, b, &c);
+	format = format_of(b, &c);
 	pbft_cluster_free(&c);
 	pbft_key_to_text(key, b->key);
 	if (b->time)
@@ -74,7 +89,7 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 	if (b->retain)
 		strcat(start, RETAIN_LINE "\n");
 	len = asprintf(&text, FIRST_LINE "\nRole = %s\nKey = %s\nService = %s\nSnapshot = %s\n"
-		       "Checksum = %s\n%s\n%s", roles[b->role], key, b->service,
+		       "Checksum = %s\n%s\n%s", format, roles[b->role], key, b->service,
 		       b->snapshot[0] ? b->snapshot : "none", sum, start, b->cluster_text);
 	explicit_bzero(key, sizeof(key));
 	if (len < 0)
@@ -152,9 +167,12 @@ static int find_bundle(const struct command *cmd, char *text, const char *path)
 	const char *mark = strstr(text, MARK);
 	const unsigned long format = mark ? strtoul(mark + strlen(MARK), NULL, 10) : 1;
 
-	if (format != 1)
-		return failed(cmd, "%s: the bundle has format %lu, and this release of pbftctl reads format 1",
+	if (format != 1 && format != 2)
+		return failed(cmd, "%s: the bundle has format %lu, and this release of pbftctl reads formats 1 and 2",
 			      path, format);
+	if (!mark && strstr(text, PBFT_CARD_MARK))
+		return failed(cmd, "%s is not a bundle, but a card: pbftctl init founds a cluster from cards, and pbftctl invite admits one",
+			      path);
 	if (mark && strstr(mark + 1, MARK))
 		return failed(cmd, "%s has several bundles: give each machine only its own", path);
 	extract(text);
@@ -180,13 +198,24 @@ static int check_spaces(const struct command *cmd, const char *text, const char 
 	return 0;
 }
 
-int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
+int bundle_read_text(const struct command *cmd, struct bundle *b, const char *path)
+{
+	char err[512];
+
+	memset(b, 0, sizeof(*b));
+	return !pbft_file_text(path, BUNDLE_MAX, &b->text, err, sizeof(err)) ? 0 :
+	       failed(cmd, "%s; " WHAT_IS_IT, err);
+}
+
+bool bundle_is_cluster_file(const struct bundle *b)
+{
+	return strstr(b->text, "[Admin]") && !strstr(b->text, MARK) && !strstr(b->text, "Checksum =");
+}
+
+int bundle_parse(const struct command *cmd, struct bundle *b, const char *path)
 {
 	char err[512], sum[17], want[17];
 
-	memset(b, 0, sizeof(*b));
-	if (pbft_file_text(path, BUNDLE_MAX, &b->text, err, sizeof(err)))
-		return failed(cmd, "%s; " WHAT_IS_IT, err);
 	if (check_spaces(cmd, b->text, path) || find_bundle(cmd, b->text, path))
 		return EXIT_FAILED;
 	if (!parse_head(b, sum))
@@ -195,8 +224,16 @@ int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
 	if (pbft_cluster_parse(&b->cluster, "its cluster file", b->cluster_text, err, sizeof(err)))
 		return failed(cmd, "%s: the bundle is damaged: %s", path, err);
 	checksum(want, b, &b->cluster);
-	return !strcmp(sum, want) ? 0 :
-	       failed(cmd, "%s: the bundle is truncated or was edited: its checksum differs", path);
+	if (strcmp(sum, want))
+		return failed(cmd, "%s: the bundle is truncated or was edited: its checksum differs", path);
+	if (pbft_cluster_fingerprint(&b->cluster, &(struct pbft_digest){}) == -EBADMSG)
+		return failed(cmd, "%s: the bundle is truncated or was edited: its fingerprint differs", path);
+	return 0;
+}
+
+int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
+{
+	return bundle_read_text(cmd, b, path) ?: bundle_parse(cmd, b, path);
 }
 
 void bundle_free(struct bundle *b)
@@ -294,24 +331,4 @@ void bundle_name(char name[NAME_MAX], const char *endpoint)
 		if (*endpoint != '[' && *endpoint != ']')
 			*name++ = *endpoint == ':' ? '_' : *endpoint;
 	strcpy(name, ".bundle");
-}
-
-int derive_keys(const struct command *cmd, struct new_key *k)
-{
-	u8 public_key[32], sign_key[32];
-	const int rc = pbft_pubkey(public_key, k->key) ?: pbft_sign_key(sign_key, k->key);
-
-	if (rc)
-		return failed(cmd, "cannot derive a public key: %s",
-			      rc == -ENOPKG ? pbft_crypto_missing_text() : strerror(-rc));
-	pbft_key_to_text(k->public_key, public_key);
-	pbft_key_to_text(k->sign_key, sign_key);
-	return 0;
-}
-
-int make_key(const struct command *cmd, struct new_key *k)
-{
-	const int rc = pbft_genkey(k->key);
-
-	return rc ? failed(cmd, "cannot get random numbers: %s", strerror(-rc)) : derive_keys(cmd, k);
 }

@@ -11,7 +11,7 @@
 #include "tools/pbftctl/common/pbftctl.h"
 
 #define DEFAULT_RETAIN	"1h"
-#define SERVICE_MAX	256
+#define SERVICE_MAX	PBFT_SERVICE_TEXT_LEN
 #define ENDPOINT_MAX	160
 
 enum bundle_role {
@@ -36,6 +36,11 @@ struct bundle {
 /* Write @b to @path, which is replaced if it exists. */
 int bundle_write(const struct command *cmd, const struct bundle *b, const char *path);
 int bundle_read(const struct command *cmd, struct bundle *b, const char *path);
+/* The two halves of bundle_read(). The first only sets b->text, which may be any text. */
+int bundle_read_text(const struct command *cmd, struct bundle *b, const char *path);
+int bundle_parse(const struct command *cmd, struct bundle *b, const char *path);
+/* Is b->text a cluster file instead of a bundle? */
+bool bundle_is_cluster_file(const struct bundle *b);
 void bundle_free(struct bundle *b);
 /* Return the member, or the client that is not revoked, whose private key is @key, or NULL. */
 const struct pbft_node *bundle_key_owner(const struct pbft_cluster *c, const u8 key[32]);
@@ -55,14 +60,5 @@ int check_client_name(const struct command *cmd, const char *name);
 int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], const char *machine);
 /* Set @name to the file name of the bundle for the machine at @endpoint, without a directory. */
 void bundle_name(char name[NAME_MAX], const char *endpoint);
-
-/* A new key pair, with its public keys as text. */
-struct new_key {
-	u8 key[32];
-	char public_key[PBFT_KEY_TEXT_LEN + 1], sign_key[PBFT_KEY_TEXT_LEN + 1];
-};
-
-int make_key(const struct command *cmd, struct new_key *k);
-int derive_keys(const struct command *cmd, struct new_key *k);
 
 #endif /* PBFT_TOOLS_PBFTCTL_CONFIG_BUNDLE_H */

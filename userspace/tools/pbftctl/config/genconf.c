@@ -85,18 +85,14 @@ static int parse_replicas(struct genconf *g)
 }
 
 /* Parse one weight for each replica, in the order of --replica. */
-static int parse_weights(struct genconf *g)
+static int take_weights(struct genconf *g)
 {
-	char *rest = strdupa(g->weights);
-	u32 i;
+	u64 weight[PBFT_N_MAX];
+	const int rc = parse_weights(g->cmd, g->weights, weight, g->n_nodes);
 
-	for (i = 0; rest && i < g->n_nodes; i++)
-		if (parse_value(&g->nodes[i].weight, strsep(&rest, ","), NUMBER(1, PBFT_WEIGHT_MAX)))
-			break;
-	if (rest || i < g->n_nodes)
-		return usage_error(g->cmd, "--weights %s: not a number from 1 to %u for each of %u replicas",
-				   g->weights, PBFT_WEIGHT_MAX, g->n_nodes);
-	return 0;
+	for (u32 i = 0; !rc && i < g->n_nodes; i++)
+		g->nodes[i].weight = weight[i];
+	return rc;
 }
 
 static int make_keys(struct genconf *g)
@@ -241,7 +237,7 @@ static int generate(struct genconf *g)
 {
 	if (g->output && !g->force && !access(g->output, F_OK))
 		return failed(g->cmd, "%s: the file already exists; --force replaces it", g->output);
-	if (parse_replicas(g) || (g->weights && parse_weights(g)))
+	if (parse_replicas(g) || (g->weights && take_weights(g)))
 		return EXIT_USAGE;
 	for (u64 id = g->clients[0]; g->has_clients && id <= g->clients[1]; id++)
 		add_node(g, false, id);

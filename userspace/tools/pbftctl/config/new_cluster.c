@@ -44,6 +44,20 @@ char *new_cluster_text(const struct pbft_cluster *c)
 	return file;
 }
 
+int parse_weights(const struct command *cmd, const char *list, u64 *weight, u32 count)
+{
+	char *rest = strdupa(list);
+	u32 i;
+
+	for (i = 0; rest && i < count; i++)
+		if (parse_value(&weight[i], strsep(&rest, ","), NUMBER(1, PBFT_WEIGHT_MAX)))
+			break;
+	if (rest || i < count)
+		return usage_error(cmd, "--weights %s: not a number from 1 to %u for each of %u replicas",
+				   list, PBFT_WEIGHT_MAX, count);
+	return 0;
+}
+
 /* Return the option in @set that is line number @line of @text, or NULL. */
 static const char *option_at(const char *text, unsigned long line, const struct values *set)
 {
@@ -89,6 +103,9 @@ int parse_new_cluster(const struct command *cmd, struct pbft_cluster *c, const c
 	if (replicas < PBFT_N_MIN_BYZANTINE && !c->cfg.crash_only && strstr(why, "number of replicas"))
 		return failed(cmd, "%s, and is %u: a Byzantine fault needs four machines; with --set FaultModel=crash, three tolerate a crash",
 			      why, replicas);
+	if (strstr(why, "Approvals must be"))
+		return failed(cmd, "%s: each card brings one, and init with machines makes one, to which \"pbftctl apply admin\" adds others",
+			      why);
 	return failed(cmd, "%s%s", why, !strstr(why, "same Endpoint") ? fitting_values(set) :
 		      ": name each machine once, or give replicas on one machine different ports");
 }

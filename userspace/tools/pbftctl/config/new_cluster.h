@@ -9,6 +9,8 @@
 void print_new_settings(FILE *f, const struct values *set);
 /* Like pbft_cluster_text(), but keep "Encrypt = no", without which a new cluster does not begin. */
 char *new_cluster_text(const struct pbft_cluster *c);
+/* Parse the option --weights, which has a number for each of @count replicas. */
+int parse_weights(const struct command *cmd, const char *list, u64 *weight, u32 count);
 
 /*
  * Parse @text, which has a line for each option in @set, and @replicas voters. The user has never

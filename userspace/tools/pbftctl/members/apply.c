@@ -81,10 +81,9 @@ static int prepare(struct apply *a, struct admin_session *session, const char **
 	return rc;
 }
 
-/* Write the change for those who must still sign. An existing file may have their signatures. */
-static int pass_on(const struct apply *a, const char *lacking)
+/* An existing file may have the others' signatures, so it is not replaced. */
+int pass_on(const struct signing *s, const char *lacking, const struct admin_options *options)
 {
-	const struct signing *s = &a->s;
 	struct json_object *o;
 	char path[64];
 	u32 copy = 1;
@@ -92,35 +91,42 @@ static int pass_on(const struct apply *a, const char *lacking)
 	sprintf(path, "change-%" PRIu64, s->ch.number);
 	while (!access(path, F_OK))
 		sprintf(path, "change-%" PRIu64 ".%u", s->ch.number, ++copy);
-	if (!a->options.dry_run && write_change(s, path))
+	if (!options->dry_run && write_change(s, path))
 		return EXIT_FAILED;
 	if (wants_json) {
 		o = signing_json(s);
-		put_string(o, "file", a->options.dry_run ? "" : path);
+		put_string(o, "file", options->dry_run ? "" : path);
 		print_json(o);
 		return EXIT_UNSIGNED;
 	}
 	printf("Nothing has changed yet: %s.\n", lacking);
-	if (!a->options.dry_run)
+	if (!options->dry_run)
 		printf("The signed change is in the file %s. Each of them runs: pbftctl sign %s -k KEYFILE\n"
-		       "Then anybody with a client's key runs: pbftctl submit %s%s\n", path, path, path,
-		       a->options.new_key ? " --new-key FILE" : "");
+		       "Then anybody with a client's key runs: pbftctl submit %s%s\n"
+		       "If each signs a copy, give all copies to submit, which combines them.\n",
+		       path, path, path, options->new_key ? " --new-key FILE" : "");
 	return EXIT_UNSIGNED;
+}
+
+bool lacks_signatures(const struct signing *s, char *lacking)
+{
+	const u32 needed = signatures_needed(s);
+
+	if (needed)
+		sprintf(lacking, "%u more of the %u administrators must sign", needed, s->before->n_admins);
+	return needed || lockout_check_signers(&s->ch, &s->proofs, s->before, s->after, lacking);
 }
 
 static int conclude(const struct apply *a, struct admin_session *session)
 {
 	const struct signing *s = &a->s;
-	const u32 needed = signatures_needed(s);
 	char lacking[PBFT_REFUSAL_MAX];
 
 	if (!wants_json)
 		print_steps(stdout, s);
 	fflush(stdout);
-	if (needed)
-		sprintf(lacking, "%u more of the %u administrators must sign", needed, s->before->n_admins);
-	if (needed || lockout_check_signers(&s->ch, &s->proofs, s->before, s->after, lacking))
-		return pass_on(a, lacking);
+	if (lacks_signatures(s, lacking))
+		return pass_on(s, lacking, &a->options);
 	return admin_carry_out(session, &s->ch, &s->proofs, wants_json ? signing_json(s) : NULL);
 }
 

@@ -7,26 +7,15 @@
 #include "tools/pbftctl/config/directory.h"
 #include "lib/util/file.h"
 #include "change.h"
-#include "lib/membership/members.h"
+#include "control.h"
+#include "session.h"
+
+#define REFRESH_TIMEOUT	(10 * NSEC_PER_SEC)
 
 int find_with_admins(const struct command *cmd, struct pbft_cluster *c, const char *path)
 {
 	return find_cluster(cmd, c, path) ?: c->n_admins ? 0 :
 	       failed(cmd, "the cluster file has no [Admin] section, so the membership cannot be changed: add administrators with \"pbftctl found\"");
-}
-
-int load_change(const struct command *cmd, struct pbft_change *ch, struct key_proofs *proofs,
-		const char *path)
-{
-	char err[512] = "out of memory", *text;
-	int rc;
-
-	if (pbft_file_text(strcmp(path, "-") ? path : "/dev/stdin", 1 << 20, &text, err, sizeof(err)))
-		return failed(cmd, "%s%s", err, pbft_step_kind(path) ? "; this command takes a file, and pbftctl apply takes steps" : "");
-	key_proofs_parse(proofs, text);
-	rc = pbft_change_parse(ch, text, strlen(text), err);
-	free(text);
-	return rc ? failed(cmd, "%s: %s; \"pbftctl change STEP...\" prints a change", path, err) : 0;
 }
 
 /*
@@ -80,6 +69,7 @@ int validate_change(struct signing *s)
 		return failed(cmd, "%s%s", why, remedy(why));
 	s->after = now;
 	warn_of_overrides(cmd, ch);
+	warn_of_owners(cmd, next ?: now);
 	if (next && next->cfg.clock_skew && next->cfg.clock_skew <
 	    min_t(u64, NSEC_PER_MSEC, c->cfg.clock_skew ?: U64_MAX))
 		rc = failed(cmd, "with a ClockSkew below 1ms no batch would be accepted: is the unit right?");
@@ -184,16 +174,36 @@ u32 signatures_needed(const struct signing *s)
 	return s->before->approvals - min(s->before->approvals, s->ch.n_signed);
 }
 
+static const struct pbft_node *admin_by_id(const struct pbft_cluster *c, u64 id)
+{
+	for (u32 i = 0; i < c->n_admins; i++)
+		if (c->admins[i].id == id)
+			return &c->admins[i];
+	return NULL;
+}
+
+/* Return the client, administrator or member that the first argument of @step names, or NULL. */
+static const struct pbft_node *subject_of(const struct pbft_cluster *c, const struct pbft_step *step)
+{
+	u8 key[32];
+	u64 id;
+
+	if (step->kind == pbft_step_kind("owner") && pbft_key_from_text(key, step->arg[0]))
+		return pbft_cluster_admin(c, key) ?: pbft_cluster_member(c, key);
+	if (!step->kind->n_args || !pbft_number_from_text(&id, step->arg[0], U32_MAX))
+		return NULL;
+	if (step->kind == pbft_step_kind("admin") || step->kind == pbft_step_kind("dismiss"))
+		return admin_by_id(c, id);
+	return argument_of(step->kind, 0) == ARG_CLIENT ? pbft_cluster_client(c, id) : NULL;
+}
+
 static const char *describe_step(const struct pbft_cluster *c, const struct pbft_step *step)
 {
 	static char text[512 + PBFT_CLIENT_NAME_MAX + 3 * PBFT_PREFIX_TEXT_SIZE];
-	const struct pbft_node *client = NULL;
+	const struct pbft_node *subject = subject_of(c, step);
 	const char *description = step->kind->description;
 	char *out = text;
-	u64 id;
 
-	if (argument_of(step->kind, 0) == ARG_CLIENT && pbft_number_from_text(&id, step->arg[0], U32_MAX))
-		client = pbft_cluster_client(c, id);
 	if (step->kind == pbft_step_kind("assign") && !strcmp(step->arg[1], PBFT_NO_ROLE))
 		description = "client $1 has no role, and may read and write every key";
 	if (step->kind == pbft_step_kind("allow") && !strcmp(step->arg[2], "*"))
@@ -205,8 +215,9 @@ static const char *describe_step(const struct pbft_cluster *c, const struct pbft
 	for (const char *at = description; *at; at++)
 		out += *at == '$' ? sprintf(out, "%.*s", PBFT_PREFIX_TEXT_SIZE, step->arg[*++at - '1']) :
 				    sprintf(out, "%c", *at);
-	if (client && client->name[0])
-		sprintf(out, " (%s)", client->name);
+	if (subject && subject->name[0])
+		sprintf(out, step->kind == pbft_step_kind("owner") ? " (so far to %s)" : " (%s)",
+			subject->name);
 	return text;
 }
 
@@ -238,17 +249,35 @@ struct json_object *signing_json(const struct signing *s)
 	return o;
 }
 
-static void print_machines(FILE *f, const struct pbft_cluster *c, const struct pbft_step *step)
+/* Return the endpoint of the standby that @ch adds as the member @id of @c, or NULL. */
+static const char *new_standby(const struct pbft_cluster *c, const struct pbft_change *ch, u64 id)
 {
+	u64 next = pbft_cluster_members(c);
+
+	for (const struct pbft_step *s = ch->steps; s < ch->steps + ch->n_steps; s++)
+		if (s->kind == pbft_step_kind("standby") && next++ == id)
+			return s->arg[0];
+	return NULL;
+}
+
+static void print_machines(FILE *f, const struct signing *s, const struct pbft_step *step)
+{
+	const struct pbft_cluster *c = s->before;
 	char endpoint[PBFT_ENDPOINT_TEXT_LEN];
 	u64 id;
 
 	for (u32 i = 0; i < step->kind->n_args; i++) {
 		const enum argument a = argument_of(step->kind, i);
 
-		if ((a == ARG_VOTER || a == ARG_STANDBY || a == ARG_REPLICA) &&
-		    pbft_number_from_text(&id, step->arg[i], pbft_cluster_members(c) - 1))
-			fprintf(f, " (%" PRIu64 " is now %s)", id, pbft_node_endpoint(endpoint, &c->replicas[id]));
+		if ((a != ARG_VOTER && a != ARG_STANDBY && a != ARG_REPLICA) ||
+		    !pbft_number_from_text(&id, step->arg[i], PBFT_N_MAX))
+			continue;
+		if (id < pbft_cluster_members(c))
+			fprintf(f, " (%" PRIu64 " is now %s%s%s)", id,
+				pbft_node_endpoint(endpoint, &c->replicas[id]),
+				c->replicas[id].name[0] ? " of " : "", c->replicas[id].name);
+		else if (new_standby(c, &s->ch, id))
+			fprintf(f, " (%" PRIu64 " is the new %s)", id, new_standby(c, &s->ch, id));
 	}
 }
 
@@ -259,7 +288,7 @@ void print_steps(FILE *f, const struct signing *s)
 	fprintf(f, "change %" PRIu64 " in epoch %" PRIu64 ":\n", ch->number, ch->epoch);
 	for (u32 i = 0; i < ch->n_steps; i++) {
 		fprintf(f, "  %s", describe_step(s->before, &ch->steps[i]));
-		print_machines(f, s->before, &ch->steps[i]);
+		print_machines(f, s, &ch->steps[i]);
 		fputc('\n', f);
 	}
 }
@@ -271,7 +300,8 @@ static void print_change(FILE *f, const struct signing *s)
 	print_steps(f, s);
 	fprintf(f, "signed by %s", ch->n_signed ? "" : "nobody");
 	for (u32 i = 0; i < ch->n_signed; i++)
-		fprintf(f, "%sadmin %" PRIu64, i ? ", " : "", ch->signature[i].admin);
+		fprintf(f, "%s%s", i ? ", " : "",
+			label_of("admin", admin_by_id(s->before, ch->signature[i].admin)).s);
 	if (signatures_needed(s))
 		fprintf(f, "; %u more must sign\n", signatures_needed(s));
 	else
@@ -297,21 +327,43 @@ static int store_change(const struct signing *s, const char *path, bool changed)
 	return 0;
 }
 
+/*
+ * Others may have changed the cluster since the file @c was written. If @ch shows that, and a
+ * client's key is at hand, update the file. A failure leaves the refusal to validate_change().
+ */
+static int refresh(const struct command *cmd, struct pbft_cluster *c, const struct pbft_change *ch)
+{
+	const struct admin_options o = {
+		.cluster_file = strdupa(c->path), .deadline = now_ns() + REFRESH_TIMEOUT,
+	};
+	struct admin_session *session;
+	char key[PATH_MAX];
+
+	if (ch->cluster != c->cfg.cluster || (ch->number <= c->change + 1ull && ch->epoch <= c->cfg.epoch) ||
+	    !c->path[0] || !pbft_find_beside(key, c->path, "client.key"))
+		return 0;
+	if (!admin_connect(&session, cmd, &o))
+		admin_fetch(session);
+	admin_close(session);
+	pbft_cluster_free(c);
+	return load_cluster(cmd, c, o.cluster_file);
+}
+
 static int run_sign(const struct command *cmd, int argc, char **argv)
 {
-	const char *path = NULL, *key = NULL, *file = NULL;
+	const char *path = NULL, *key = NULL, *files[COPIES_MAX + 1] = {};
 	const struct opt opts[] = {
 		{ .name = "cluster", .letter = 'c', .value = &path },
 		{ .name = "key", .letter = 'k', .value = &key },
 	};
 	struct pbft_cluster c = { 0 };
 	struct signing s = { .cmd = cmd, .before = &c };
-	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &file, 1, 1) ?:
-		 find_with_admins(cmd, &c, path) ?: load_change(cmd, &s.ch, &s.proofs, file) ?:
-		 validate_change(&s) ?: key ? sign_with(&s, key) : 0;
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), files, 1, COPIES_MAX) ?:
+		 find_with_admins(cmd, &c, path) ?: load_change(cmd, &s.ch, &s.proofs, files) ?:
+		 refresh(cmd, &c, &s.ch) ?: validate_change(&s) ?: key ? sign_with(&s, key) : 0;
 
 	if (!rc)
-		rc = strcmp(file, "-") ? store_change(&s, file, key) : pipe_change(&s);
+		rc = strcmp(files[0], "-") ? store_change(&s, files[0], key) : pipe_change(&s);
 	signing_free(&s);
 	pbft_cluster_free(&c);
 	return rc;
@@ -329,11 +381,12 @@ const struct command cmd_change = {
 
 const struct command cmd_sign = {
 	.name = "sign",
-	.args = "FILE [-c CLUSTERFILE] [--key FILE]",
+	.args = "FILE... [-c CLUSTERFILE] [--key FILE]",
 	.summary = "Print what a change does, and add an administrator's signature to it.",
 	.help =
-	"If FILE is -, the change passes from the standard input to the standard output.\n"
-	"  -c, --cluster FILE  the current cluster file\n"
+	"If FILE is -, the change passes from the standard input to the standard output. Of\n"
+	"several copies, the first gets the new signature and those of the others.\n"
+	"  -c, --cluster FILE  the cluster file; it is updated if the change is ahead of it\n"
 	"  -k, --key FILE      the administrator's private key; without it nothing is signed\n",
 	.run = run_sign,
 };

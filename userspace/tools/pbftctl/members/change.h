@@ -29,6 +29,14 @@ enum argument {
 /* What does argument @i of a step of this @kind stand for? */
 enum argument argument_of(const struct pbft_step_kind *kind, u32 i);
 
+/* ---- copies.c -------------------------------------------------------------------------- */
+
+#define COPIES_MAX	(2 * PBFT_ADMINS_MAX)
+
+/* Read a change from the files @paths, which end with NULL, with the signatures of all copies. */
+int load_change(const struct command *cmd, struct pbft_change *ch, struct key_proofs *proofs,
+		const char *const *paths);
+
 /* ---- change.c -------------------------------------------------------------------------- */
 
 /* A membership change that is being signed. */
@@ -54,6 +62,16 @@ void print_steps(FILE *f, const struct signing *s);
 struct json_object *signing_json(const struct signing *s);
 void signing_free(struct signing *s);
 
+/* ---- apply.c --------------------------------------------------------------------------- */
+
+/* Must further administrators sign? If so, say who in @lacking, of PBFT_REFUSAL_MAX bytes. */
+bool lacks_signatures(const struct signing *s, char *lacking);
+
+struct admin_options;
+
+/* Write the change to a file for those who must still sign, say so, and return EXIT_UNSIGNED. */
+int pass_on(const struct signing *s, const char *lacking, const struct admin_options *o);
+
 #define STEPS_HELP \
 	"These steps take effect immediately:\n" \
 	"  client ID PUBLICKEY    register a client\n" \
@@ -73,6 +91,7 @@ void signing_free(struct signing *s);
 	"  admin ID SIGNKEY       add an administrator, or replace an administrator's key; the\n" \
 	"                         change must also be signed with the new key\n" \
 	"  dismiss ID             remove an administrator\n" \
+	"  owner SIGNKEY NAME     name the owner of an administrator or machine\n" \
 	"  set Approvals=K, set ReplaceAfter=TIME, set Retain=TIME|forever|unset\n" \
 	"  drop                   cancel the pending change\n" \
 	"These steps start a new epoch, in which all voters have new keys:\n" \

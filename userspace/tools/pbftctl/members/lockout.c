@@ -13,12 +13,12 @@ void key_proofs_parse(struct key_proofs *proofs, const char *text)
 {
 	char half[2][PBFT_KEY_TEXT_LEN + 1];
 
-	proofs->count = 0;
 	for (; proofs->count < PBFT_ADMINS_MAX && (text = strstr(text, PROOF)); text++) {
 		typeof(*proofs->proof) *p = &proofs->proof[proofs->count];
 
 		if (sscanf(text, PROOF "%u %44s %44s", &p->admin, half[0], half[1]) == 3 &&
-		    pbft_key_from_text(p->b, half[0]) && pbft_key_from_text(p->b + 32, half[1]))
+		    pbft_key_from_text(p->b, half[0]) && pbft_key_from_text(p->b + 32, half[1]) &&
+		    !memmem(proofs->proof, proofs->count * sizeof(*p), p, sizeof(*p)))
 			proofs->count++;
 	}
 }

@@ -20,7 +20,7 @@ struct key_proofs {
 };
 
 /*
- * Parse the key proofs in the @text of a membership change. Each proves that a new administrator
+ * Add the key proofs in the @text of a membership change. Each proves that a new administrator
  * holds its private key. A damaged proof counts as missing.
  */
 void key_proofs_parse(struct key_proofs *proofs, const char *text);

@@ -9,7 +9,8 @@
 
 #include "tools/pbftctl/config/directory.h"
 #include "tools/pbftctl/config/new_cluster.h"
-#include "lockout.h"
+#include "change.h"
+#include "control.h"
 #include "session.h"
 #include "show_roles.h"
 #include "lib/config/setting.h"
@@ -62,10 +63,10 @@ static int open_connection(struct connection *t)
 }
 
 /*
- * Parse the arguments and connect. @file receives the positional argument, or is NULL if the
+ * Parse the arguments and connect. @files receives the positional arguments, or is NULL if the
  * command takes none. Only members has the first option, and only submit has the last two.
  */
-static int begin(struct connection *t, int argc, char **argv, const char **file)
+static int begin(struct connection *t, int argc, char **argv, const char **files)
 {
 	const struct opt opts[] = {
 		{ .name = "print-file", .flag = &t->as_file },
@@ -77,8 +78,8 @@ static int begin(struct connection *t, int argc, char **argv, const char **file)
 	};
 
 	t->deadline = now_ns() + ADMIN_TIMEOUT;
-	return parse_args(t->cmd, argc, argv, opts + !!file, ARRAY_SIZE(opts) - (file ? 1 : 2), file,
-			  !!file, !!file) ?: open_connection(t);
+	return parse_args(t->cmd, argc, argv, opts + !!files, ARRAY_SIZE(opts) - (files ? 1 : 2), files,
+			  !!files, files ? COPIES_MAX : 0) ?: open_connection(t);
 }
 
 static int end(struct connection *t, int rc)
@@ -162,6 +163,9 @@ static const char *describe_pending(const struct pbft_members *m)
 	else if (m->is.next.end)
 		sprintf(text, "enough members are ready: epoch %u ends with batch %" PRIu64, m->now->cfg.epoch,
 			m->is.next.end);
+	else if (m->ledger.signing)
+		sprintf(text, "enough members are ready: the voters sign the roster of epoch %u",
+			m->next->cfg.epoch);
 	else if (m->is.next.replaces)
 		sprintf(text, "the replacement of replica %" PRIu64 " waits for %s", m->is.next.replaces - 1, names);
 	else
@@ -188,7 +192,7 @@ static void print_as_json(const struct pbft_members *m, struct json_object *begu
 	put_u64(o, "faults", c->cfg.f);
 	put_u64(o, "clients", pbft_cluster_clients(c));
 	put_u64(o, "admins", c->n_admins);
-	put_u64(o, "approvals", c->approvals);
+	put_control(o, c);
 	put_string(o, "under_way", describe_pending(m));
 	put_u64(o, "cluster_version", m->version);
 	put_string(o, "retain", pbft_value_text(where, PBFT_VALUE_RETENTION, c->retain));
@@ -202,6 +206,7 @@ static void print_as_json(const struct pbft_members *m, struct json_object *begu
 		put_string(member, "role", role(m, id));
 		put_u64(member, "weight", PBFT_VOTERS(&c->cfg)->weight[id]);
 		put_string(member, "endpoint", where);
+		put_string(member, "owner", c->replicas[id].name);
 		json_object_array_add(list, member);
 	}
 	print_json(o);
@@ -223,10 +228,13 @@ static int print_members(const struct pbft_members *m, struct json_object *json)
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
 		pbft_node_endpoint(where, &c->replicas[id]);
 		printf("%3u  %-8s %s", id, role(m, id), where);
+		if (c->replicas[id].name[0])
+			printf("  of %s", c->replicas[id].name);
 		if (c->cfg.weight[id])
 			printf("  weight %u", c->cfg.weight[id]);
 		putchar('\n');
 	}
+	print_control(c);
 	if (m->version)
 		printf("cluster version %u\n", m->version);
 	if (c->retain)
@@ -372,7 +380,9 @@ static int await_epoch(struct connection *t, const struct pbft_change *ch,
 	while (!(rc = fetch(t)) && then->next && m->now->cfg.epoch == ch->epoch) {
 		if (!m->next || m->is.next.replaces || m->now->change != ch->number)
 			return failed(t->cmd, "change %" PRIu64 " was dropped, or has expired", ch->number);
-		if (!wants_json && strcmp(t->waits, describe_pending(m)))
+		/* The signing of the roster takes only a moment. */
+		if (!wants_json && strcmp(t->waits, describe_pending(m)) &&
+		    (!m->ledger.signing || m->is.next.end))
 			puts(describe_pending(m));
 		fflush(stdout);
 		snprintf(t->waits, sizeof(t->waits), "%s", describe_pending(m));
@@ -402,15 +412,41 @@ static bool lowers_mtu(const struct connection *t, const struct pbft_change *ch,
 	return then->next && then->next->mtu < t->file.mtu;
 }
 
+/*
+ * Does the change register a machine and also make it a voter? That machine can join only with the
+ * cluster file that the change leaves, so it is of no use to wait for it.
+ */
+static bool awaits_newcomer(const struct pbft_members *then, u32 serials)
+{
+	for (u32 id = 0; then->next && id < then->next->n_replicas; id++)
+		if (then->next->replicas[id].serial > serials)
+			return true;
+	return false;
+}
+
+static int await_change(struct connection *t, const struct pbft_change *ch,
+			const struct pbft_members *then, u32 serials, struct json_object *json)
+{
+	const bool newcomer = awaits_newcomer(then, serials);
+	const int rc = (newcomer ? fetch(t) : await_epoch(t, ch, then)) ?: print_members(&t->m, json);
+
+	if (!rc && newcomer && !wants_json)
+		puts("The new machine must join within ten minutes. For its bundle, its owner runs pbftctl join\n"
+		     "with the updated cluster file and --fingerprint, or without a card repeats pbftctl invite.");
+	return rc;
+}
+
 static int carry_out(struct connection *t, const struct pbft_change *ch, struct json_object *json)
 {
 	struct pbft_members then = { 0 };
 	bool own_key = false;
+	u32 serials = U32_MAX;
 	int rc = 0;
 
 	if (!lowers_mtu(t, ch, &then)) {
 		rc = simulate_change(t, ch, &then);
 		own_key = !rc && replaces_own_key(t, &then);
+		serials = rc ? 0 : t->m.now->serials;
 	}
 	if (own_key)
 		rc = check_new_key(t, &then);
@@ -422,7 +458,7 @@ static int carry_out(struct connection *t, const struct pbft_change *ch, struct 
 		}, json);
 	else if (!rc)
 		rc = (own_key ? submit_own_key(t, ch, &then) : submit_change(t, ch, &then)) ?:
-		     await_epoch(t, ch, &then) ?: print_members(&t->m, json);
+		     await_change(t, ch, &then, serials, json);
 	pbft_members_free(&then);
 	return rc;
 }
@@ -431,8 +467,8 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 {
 	struct connection t = { .cmd = cmd };
 	struct pbft_change ch = { 0 };
-	const char *file = NULL;
-	const int rc = begin(&t, argc, argv, &file) ?: load_change(cmd, &ch, &t.proofs, file) ?:
+	const char *files[COPIES_MAX + 1] = {};
+	const int rc = begin(&t, argc, argv, files) ?: load_change(cmd, &ch, &t.proofs, files) ?:
 		       carry_out(&t, &ch, NULL);
 
 	pbft_change_free(&ch);
@@ -447,6 +483,7 @@ struct admin_session {
 
 int admin_connect(struct admin_session **s, const struct command *cmd, const struct admin_options *o)
 {
+	struct pbft_cluster *copy;
 	struct connection *t;
 
 	*s = calloc(1, sizeof(**s));
@@ -458,7 +495,13 @@ int admin_connect(struct admin_session **s, const struct command *cmd, const str
 	t->new_key = o->new_key;
 	t->dry_run = o->dry_run;
 	t->deadline = o->deadline;
-	return open_connection(t);
+	if (!o->cluster)
+		return open_connection(t);
+	if (pbft_cluster_copy(&copy, o->cluster, NULL, 0))
+		return failed(cmd, "out of memory");
+	t->file = *copy;
+	free(copy);
+	return open_client(t);
 }
 
 int admin_fetch(struct admin_session *s)
@@ -471,50 +514,23 @@ const struct pbft_cluster *admin_cluster(const struct admin_session *s)
 	return s->t.m.now;
 }
 
-const struct pbft_cluster *admin_pending(const struct admin_session *s)
+const struct pbft_members *admin_members(const struct admin_session *s)
 {
-	return s->t.m.next;
+	return &s->t.m;
 }
 
-const struct pbft_rules *admin_rules(const struct admin_session *s)
+struct pbft_client *admin_client(const struct admin_session *s)
 {
-	return s->t.m.rules;
+	return s->t.client;
 }
 
-static int sign_alone(struct connection *t, struct pbft_change *ch, const char *path)
-{
-	u8 key[32], public_key[32], sign_key[32];
-	const struct pbft_node *admin = NULL;
-	int rc = load_key(t->cmd, key, public_key, path);
-
-	if (!rc && (pbft_sign_key(sign_key, key) || pbft_sign(ch->signature[0].b, key, &ch->digest)))
-		rc = failed(t->cmd, "cannot sign: libcrypto lacks Ed25519 or memory");
-	explicit_bzero(key, sizeof(key));
-	if (rc)
-		return rc;
-	admin = pbft_cluster_admin(t->m.now, sign_key);
-	if (!admin)
-		return failed(t->cmd, "%s is not the key of an administrator", path);
-	ch->signature[ch->n_signed++].admin = admin->id;
-	return 0;
-}
-
-int admin_submit(struct admin_session *s, const char *admin_key, const char *step)
+int admin_submit(struct admin_session *s, const struct pbft_change *ch)
 {
 	struct connection *t = &s->t;
-	const struct pbft_cluster *c = t->m.now;
-	char text[1024], why[PBFT_REFUSAL_MAX] = "out of memory";
 	struct pbft_members then = { 0 };
-	struct pbft_change ch = { 0 };
-	int rc;
+	const int rc = simulate_change(t, ch, &then) ?: submit_change(t, ch, &then) ?: fetch(t);
 
-	snprintf(text, sizeof(text), "cluster 0x%016" PRIx64 " epoch %u change %u\n%s",
-		 c->cfg.cluster, c->cfg.epoch, c->change + 1, step);
-	rc = pbft_change_parse(&ch, text, strlen(text), why) ? failed(t->cmd, "%s", why) :
-	     sign_alone(t, &ch, admin_key) ?: simulate_change(t, &ch, &then) ?:
-	     submit_change(t, &ch, &then) ?: fetch(t);
 	pbft_members_free(&then);
-	pbft_change_free(&ch);
 	return rc;
 }
 
@@ -545,7 +561,7 @@ void admin_close(struct admin_session *s)
 const struct command cmd_members = {
 	.name = "members",
 	.args = "[-c CLUSTERFILE] [-k FILE] [--timeout SECONDS] [--print-file]",
-	.summary = "Print the cluster's members and roles, and what a pending change waits for.",
+	.summary = "Print the members, administrators and roles, and what a change waits for.",
 	.help = CLIENT_HELP
 	"  --print-file        print the current cluster file instead\n",
 	.run = run_members,
@@ -553,11 +569,12 @@ const struct command cmd_members = {
 
 const struct command cmd_submit = {
 	.name = "submit",
-	.args = "FILE [-c CLUSTERFILE] [-k FILE] [--timeout SECONDS] [--dry-run] [--new-key FILE]",
+	.args = "FILE... [-c CLUSTERFILE] [-k FILE] [--timeout SECONDS] [--dry-run] [--new-key FILE]",
 	.summary = "Submit a signed change, and wait until it takes effect.",
 	.help = CLIENT_HELP
 	"  --new-key FILE      the client's new private key, if the change rotates its key\n"
 	"  --dry-run           only print the resulting membership\n"
+	"Several files are copies of one change, whose signatures are combined.\n"
 	"A change waits up to ten minutes for its members to become ready, even if this command\n"
 	"times out. Their logs say why they are not ready. The step \"drop\" cancels the\n"
 	"change. Once this command has succeeded, standbys may be switched off.\n",

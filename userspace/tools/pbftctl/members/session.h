@@ -7,7 +7,8 @@
 #ifndef PBFT_TOOLS_PBFTCTL_MEMBERS_SESSION_H
 #define PBFT_TOOLS_PBFTCTL_MEMBERS_SESSION_H
 
-#include "lib/membership/rules.h"
+#include "lib/membership/members.h"
+#include "lockout.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 struct admin_session;
@@ -17,6 +18,7 @@ struct admin_session;
 /* These mean the same as the options of pbftctl submit. */
 struct admin_options {
 	const char *cluster_file, *key_file, *new_key;
+	const struct pbft_cluster *cluster;	/* if set, no cluster file is read or written */
 	bool dry_run;
 	u64 deadline;
 };
@@ -27,15 +29,11 @@ int admin_connect(struct admin_session **s, const struct command *cmd, const str
 int admin_fetch(struct admin_session *s);
 /* Return the configuration that was downloaded, or NULL. It is valid until the next submission. */
 const struct pbft_cluster *admin_cluster(const struct admin_session *s);
-/* Like admin_cluster(), for the next epoch if a change is pending, and otherwise NULL. */
-const struct pbft_cluster *admin_pending(const struct admin_session *s);
-/* Like admin_cluster(), for the roles. */
-const struct pbft_rules *admin_rules(const struct admin_session *s);
-/*
- * Build a membership change that consists only of @step, sign it with the key in the file
- * @admin_key, and submit it. This does not wait for a new epoch.
- */
-int admin_submit(struct admin_session *s, const char *admin_key, const char *step);
+/* Like admin_cluster(), for the whole membership. */
+const struct pbft_members *admin_members(const struct admin_session *s);
+struct pbft_client *admin_client(const struct admin_session *s);
+/* Submit the signed change @ch. This does not wait for a new epoch. */
+int admin_submit(struct admin_session *s, const struct pbft_change *ch);
 /*
  * Do what pbftctl submit does with the signed change @ch. With --json, the members are added to
  * @json, which is printed and freed.

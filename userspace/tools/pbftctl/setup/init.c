@@ -1,42 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl init: writes the keys and the cluster file of a new cluster, and the bundles (one key and
- * the cluster file each) with which machines join it.
+ * pbftctl init: writes the founding file of a new cluster, from the cards of its organisations. For
+ * machines of one organisation, it also does what pbftctl card and join do before and after that.
  */
 #include <dirent.h>
-#include <inttypes.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "founding.h"
 #include "lib/config/setting.h"
-#include "lib/util/file.h"
-#include "lib/util/hex.h"
-#include "store/format.h"
-#include "tools/pbftctl/backup/database.h"
-#include "tools/pbftctl/config/bundle.h"
 #include "tools/pbftctl/config/directory.h"
 #include "tools/pbftctl/config/new_cluster.h"
+#include "tools/pbftctl/config/owner.h"
+#include "tools/pbftctl/members/control.h"
 
-#define FIRST_CLIENT	100
-#define SHORT_REVISIONS_END	100000000000000ull
+#define FOUNDING_FILE	"founding.conf"
 
 struct init {
-	const struct command *cmd;
-	const char *dir, *service, *from;
-	struct values set;
-	struct import_options accepted;
-	u64 revision;		/* of --after-revision */
-	u32 n;
-	struct {
-		char endpoint[ENDPOINT_MAX];
-		struct new_key key;
-	} machine[PBFT_N_MAX];
-	struct new_key admin, client;
-	struct pbft_snap_info snapshot;
-	char *text;		/* the text of the cluster file, as the daemons print it */
-	char *file;		/* the same for cluster.conf */
-	u64 retain;		/* its setting Retain */
+	struct founding f;
+	const char *output;
+	struct pbft_cluster cluster;
 };
 
 /* Say how the data of the service @from gets into a cluster with the service @to. */
@@ -47,300 +30,260 @@ static const char *way_to_move(const char *from, const char *to)
 	return "leave out --service, or run init without --from and let a client copy the data";
 }
 
-static int read_snapshot(struct init *in)
+static int read_snapshot(struct founding *f)
 {
-	const char *saved = in->snapshot.service;
-	struct pbft_snap_file f;
-	char err[PBFT_ERR_MAX];
-	int rc = open_snapshot(in->cmd, in->from, &f);
+	const struct pbft_snap_info *info = &f->saved.info;
+	const char *saved = info->service;
+	const int rc = saved_read(f->cmd, &f->saved);
 
 	if (rc)
 		return rc;
-	demand_decisions(&f, &in->accepted);
-	progress_begin("verifying");
-	rc = pbft_snap_verify(&f, &in->snapshot, err) ? failed(in->cmd, "%s", err) : 0;
-	progress_end();
-	close(f.fd);
-	if (rc)
-		return rc;
-	if (!in->service && check_service(saved))
-		return usage_error(in->cmd, "the snapshot is of the service %s: name its program by --service exec:/PATH, or its library by --service /PATH.so",
+	if (!f->service && check_service(saved))
+		return usage_error(f->cmd, "the snapshot is of the service %s: name its program by --service exec:/PATH, or its library by --service /PATH.so",
 				   saved);
-	if (in->service && strcmp(in->service, saved) && !service_file(in->service))
-		return usage_error(in->cmd, "the snapshot is of the service %s, not of %s, and a restore converts nothing: %s",
-				   saved, in->service, way_to_move(saved, in->service));
-	in->service = in->service ?: saved;
-	describe_import(stdout, &in->snapshot);
-	if (!in->snapshot.members.now && !in->snapshot.etcd.revision)
+	if (f->service && strcmp(f->service, saved) && !service_file(f->service))
+		return usage_error(f->cmd, "the snapshot is of the service %s, not of %s, and a restore converts nothing: %s",
+				   saved, f->service, way_to_move(saved, f->service));
+	f->service = f->service ?: saved;
+	describe_import(stdout, info);
+	if (!info->members.now && !info->etcd.revision)
 		print_warning("the snapshot does not list its clients, because the saved cluster had no administrators or had only just begun: register them by pbftctl apply");
 	return 0;
 }
 
-/*
- * Print the [Client] sections: the clients from the snapshot of --from, if any, with their old ids,
- * and one new client with a higher id.
- */
-static void print_clients(const struct init *in, FILE *f)
+static int compose_cluster(struct init *in)
 {
-	const struct pbft_cluster *old = in->snapshot.members.now;
-	char key[PBFT_KEY_TEXT_LEN + 1];
-	u32 next = FIRST_CLIENT;
+	struct founding *f = &in->f;
+	const int rc = f->saved.path ? read_snapshot(f) : 0;
 
-	for (u32 i = 0; old && i < old->n_clients; i++) {
-		const struct pbft_node *client = &old->clients[i];
-
-		if (client->relay || pbft_cluster_member_of_client(old, client->id))
-			continue;
-		next = max(next, client->id + 1);
-		pbft_key_to_text(key, client->public_key);
-		if (client->removed)
-			continue;
-		fprintf(f, "[Client]\nId = %u\nPublicKey = %s\n", client->id, key);
-		if (client->name[0])
-			fprintf(f, "Name = %s\n", client->name);
-	}
-	fprintf(f, "[Client]\nId = %u\nPublicKey = %s\n", next, in->client.public_key);
+	f->service = f->service ?: "mvcc";
+	return rc ?: founding_compose(f, &in->cluster);
 }
 
-static void print_cluster(const struct init *in, FILE *f, u64 id)
+/* Say what a restore has done with that which the snapshot's cluster had. */
+static void report_restore(const struct init *in)
 {
-	const struct pbft_cluster *old = in->snapshot.members.now;
+	const struct pbft_cluster *c = &in->cluster, *old = saved_cluster(&in->f.saved);
 	char text[PBFT_VALUE_TEXT_LEN];
 
-	fprintf(f, "[Cluster]\nId = 0x%016" PRIx64 "\nApprovals = 1\n", id);
-	print_new_settings(f, &in->set);
-	if (old && old->open_clients && !is_set(&in->set, "OpenClients"))
-		fprintf(f, "OpenClients = yes\n");
-	if (!strcmp(in->service, "mvcc") && !is_set(&in->set, "Retain"))
-		fprintf(f, "Retain = %s\n", old && old->retain ?
-			pbft_value_text(text, PBFT_VALUE_RETENTION, old->retain) : DEFAULT_RETAIN);
-	fprintf(f, "[Admin]\nId = 1\nSignKey = %s\n", in->admin.sign_key);
-	for (u32 i = 0; i < in->n; i++)
-		fprintf(f, "[Replica]\nId = %u\nPublicKey = %s\nSignKey = %s\nEndpoint = %s\n", i,
-			in->machine[i].key.public_key, in->machine[i].key.sign_key,
-			in->machine[i].endpoint);
-	print_clients(in, f);
+	if (in->f.saved.path && c->retain && !in->f.saved.info.etcd.revision)
+		printf("It has Retain = %s, also for the history in the snapshot: --set changes that.\n",
+		       pbft_value_text(text, PBFT_VALUE_RETENTION, c->retain));
+	if (c->restored.revision)
+		printf("Each later restore of a snapshot from before now needs --after-revision too.\n");
+	if (!old)
+		return;
+	printf("It has Approvals = %u, and %s.\n", c->approvals, founding_keeps_admins(&in->f) ?
+	       "the administrators of the saved cluster, who keep their keys" :
+	       "new administrators' keys in the place of the old ones");
+	if (!pbft_weighted(PBFT_VOTERS(&c->cfg)))
+		return;
+	printf("Its voters have the weights");
+	for (u32 id = 0; id < c->n_replicas; id++)
+		printf("%c%u", id ? ',' : ' ', c->cfg.weight[id] ?: 1);
+	printf(": --weights changes that.\n");
 }
 
-/*
- * An etcd that has continued one of our clusters may be ahead of the time. Return the base that makes
- * up for it, without which the revisions would get 16 digits.
- */
-static u64 import_lead(u64 revision)
-{
-	const u64 due = pbft_short_revision(clock_ns(CLOCK_REALTIME)) + PBFT_RESTORE_LEAD;
-	const u64 next = revision + PBFT_IMPORT_GAP + 1;
-
-	return next > due && next < SHORT_REVISIONS_END ? next - due : 0;
-}
-
-/*
- * Generate the keys and the cluster file. The file is parsed and printed again, which validates it
- * and gives it the same text that the daemons will print.
- */
-static int make_cluster(struct init *in)
-{
-	struct pbft_cluster c;
-	char *text = NULL;
-	size_t len;
-	u64 id = 0;
-	FILE *f;
-	int rc = make_key(in->cmd, &in->admin) ?: make_key(in->cmd, &in->client);
-
-	for (u32 i = 0; !rc && i < in->n; i++)
-		rc = make_key(in->cmd, &in->machine[i].key);
-	while (!rc && !id)
-		if (getentropy(&id, sizeof(id)))
-			rc = failed(in->cmd, "cannot get random numbers: %s", strerror(errno));
-	if (rc)
-		return rc;
-	f = open_memstream(&text, &len);
-	if (f)
-		print_cluster(in, f, id);
-	if (!f || fclose(f) || !text) {
-		rc = failed(in->cmd, "out of memory");
-	} else if (parse_new_cluster(in->cmd, &c, text, &in->set, in->n)) {
-		rc = EXIT_FAILED;
-	} else {
-		in->text = pbft_cluster_text(&c);
-		in->file = new_cluster_text(&c);
-		in->retain = c.retain;
-		rc = in->text && in->file ? 0 : failed(in->cmd, "out of memory");
-		if (!rc && in->revision && strcmp(in->snapshot.service, "mvcc"))
-			rc = usage_error(in->cmd, "--after-revision needs --from with a snapshot of the service mvcc");
-		if (!rc && mixed_loopback(&c))
-			rc = usage_error(in->cmd, "%s: name each machine as the others reach it", mixed_loopback(&c));
-		if (!in->revision)
-			in->revision = import_lead(in->snapshot.etcd.revision);
-		pbft_cluster_free(&c);
-	}
-	free(text);
-	return rc;
-}
-
-static const char *in_dir(const struct init *in, const char *name)
-{
-	static char path[PATH_MAX + NAME_MAX];
-
-	snprintf(path, sizeof(path), "%s/%s", in->dir, name);
-	return path;
-}
-
-static int write_bundles(const struct init *in)
-{
-	struct bundle b = { .role = BUNDLE_VOTER, .cluster_text = in->text, .revision = in->revision };
-	char name[NAME_MAX];
-	int rc = 0;
-
-	strcpy(b.service, in->service);
-	if (in->from) {
-		pbft_to_hex(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
-		b.time = clock_ns(CLOCK_REALTIME);
-	}
-	for (u32 i = 0; !rc && i < in->n; i++) {
-		memcpy(b.key, in->machine[i].key.key, sizeof(b.key));
-		bundle_name(name, in->machine[i].endpoint);
-		rc = bundle_write(in->cmd, &b, in_dir(in, name));
-	}
-	b.role = BUNDLE_CLIENT;
-	b.snapshot[0] = 0;
-	b.time = 0;
-	b.revision = 0;
-	memcpy(b.key, in->client.key, sizeof(b.key));
-	rc = rc ?: bundle_write(in->cmd, &b, in_dir(in, CLIENTS_BUNDLE));
-	explicit_bzero(b.key, sizeof(b.key));
-	return rc;
-}
-
-static int write_files(const struct init *in)
-{
-	int rc = write_key_file(in->cmd, in_dir(in, "admin.key"), in->admin.key) ?:
-		 write_key_file(in->cmd, in_dir(in, "client.key"), in->client.key) ?:
-		 write_bundles(in);
-
-	if (rc)
-		return rc;
-	rc = pbft_file_replace(in_dir(in, "cluster.conf"), in->file, strlen(in->file));
-	if (rc)
-		return failed(in->cmd, "%s cannot be written: %s", in_dir(in, "cluster.conf"),
-			      strerror(-rc));
-	return sync_keys(in->cmd, in->dir);
-}
+/* ---- one organisation ------------------------------------------------------------------ */
 
 /* Remove the output directory after a failure. We created it, so all files in it are ours. */
-static void remove_files(const struct init *in)
+static void remove_files(const char *dir)
 {
-	DIR *d = opendir(in->dir);
+	DIR *d = opendir(dir);
 	struct dirent *e;
 
 	while (d && (e = readdir(d)))
 		unlinkat(dirfd(d), e->d_name, 0);
 	if (d)
 		closedir(d);
-	rmdir(in->dir);
+	rmdir(dir);
 }
 
-static void report(const struct init *in)
+static void report_machines(const struct init *in, const struct owner *o)
 {
-	struct json_object *o, *list;
-	char name[NAME_MAX];
-
 	if (wants_json) {
-		o = json_object_new_object();
-		list = json_object_new_array();
-		put_string(o, "directory", in->dir);
-		put_json(o, "bundles", list);
-		for (u32 i = 0; i < in->n; i++) {
-			bundle_name(name, in->machine[i].endpoint);
-			json_object_array_add(list, json_object_new_string(in_dir(in, name)));
-		}
-		print_json(o);
+		print_json(bundles_json(o, &in->cluster, o->waiting));
 		return;
 	}
-	printf("Copy each bundle to its machine only, and run there: pbftctl join BUNDLE%s\n",
-	       in->from ? " --restore SNAPSHOT" : "");
-	for (u32 i = 0; i < in->n; i++) {
-		bundle_name(name, in->machine[i].endpoint);
-		printf("  %s\n", in_dir(in, name));
-	}
-	if (service_file(in->service))
-		printf("Before that, install the service there as %s.\n", service_file(in->service));
+	print_bundles(o, &in->cluster, in->f.service, o->waiting);
 	printf("The cluster begins when all have joined. Then delete the copies of these bundles.\n");
-	if (in->from && in->retain && !in->snapshot.etcd.revision)
-		printf("It has Retain = %s, also for the history in the snapshot: --set changes that.\n",
-		       pbft_value_text(name, PBFT_VALUE_RETENTION, in->retain));
-	if (in->revision)
-		printf("Each later restore of a snapshot from before now needs --after-revision too.\n");
-	if (in->snapshot.members.now)
+	report_restore(in);
+	if (in->f.saved.info.members.now)
 		printf("Applications keep their keys and roles: give them %s, and restart them.\n",
-		       in_dir(in, "cluster.conf"));
+		       pbft_path_in(o->dir, "cluster.conf").s);
 	else
 		printf("Give each application's machine its own key: pbftctl invite NAME --client\n");
 	printf("%s has the operator's key, which may read and write everything.\n",
-	       in_dir(in, CLIENTS_BUNDLE));
-	printf("Keep %s safe: it controls the cluster.\n", in_dir(in, "admin.key"));
+	       pbft_path_in(o->dir, CLIENTS_BUNDLE).s);
+	if (!founding_keeps_admins(&in->f))
+		printf("Keep %s safe: it controls the cluster.\n", pbft_path_in(o->dir, "admin.key").s);
 }
 
-static int generate(struct init *in, const char **machines)
+static int found_alone(struct init *in, struct owner *o, const char *const *machines)
 {
-	int rc = check_service_option(in->cmd, in->service);
+	int rc;
 
-	in->dir = in->dir ?: DEFAULT_DIRECTORY;
-	for (; !rc && machines[in->n]; in->n++)
-		rc = complete_endpoint(in->cmd, in->machine[in->n].endpoint, machines[in->n]);
-	rc = rc ?: in->from ? read_snapshot(in) : 0;
-	in->service = in->service ?: "mvcc";
-	rc = rc ?: make_cluster(in);
+	in->f.card[in->f.n_cards++] = &o->card;
+	rc = owner_generate(o, machines) ?: compose_cluster(in);
 	if (rc)
 		return rc;
-	if (strlen(in->dir) >= PATH_MAX - NAME_MAX)
-		return usage_error(in->cmd, "the name of the directory is too long");
-	if (mkdir(in->dir, 0700))
-		return failed(in->cmd, "%s: %s%s", in->dir, strerror(errno),
+	if (mkdir(o->dir, 0700))
+		return failed(o->cmd, "%s: %s%s", o->dir, strerror(errno),
 			      errno == EEXIST ? "; init needs a new directory: see --output; pbftctl invite and apply change a cluster that exists" : "");
-	rc = write_files(in);
+	rc = owner_write_keys(o, !founding_keeps_admins(&in->f)) ?:
+	     owner_install(o, &in->cluster, in->f.service, o->waiting);
 	if (rc)
-		remove_files(in);
+		remove_files(o->dir);
 	else
-		report(in);
+		report_machines(in, o);
 	return rc;
+}
+
+static int init_machines(struct init *in, const char *const *machines)
+{
+	struct owner o = { .cmd = in->f.cmd, .dir = in->output ?: DEFAULT_DIRECTORY };
+	const int rc = found_alone(in, &o, machines);
+
+	explicit_bzero(&o, sizeof(o));
+	return rc;
+}
+
+/* ---- several organisations ------------------------------------------------------------- */
+
+static bool has_key(const struct pbft_card *card, const u8 key[32])
+{
+	for (const struct pbft_node *m = card->machine; m < card->machine + card->n_machines; m++)
+		if (!memcmp(m->public_key, key, 32) || !memcmp(m->sign_key, key, 32))
+			return true;
+	return !memcmp(card->admin, key, 32) || !memcmp(card->client, key, 32);
+}
+
+/* Return what two cards have in common, or NULL. */
+static const char *shared_by(const struct pbft_card *a, const struct pbft_card *b)
+{
+	if (!strcasecmp(a->name, b->name))
+		return "name";
+	for (const struct pbft_node *m = a->machine; m < a->machine + a->n_machines; m++) {
+		for (u32 j = 0; j < b->n_machines; j++)
+			if (pbft_same_endpoint(m, &b->machine[j]))
+				return "machine";
+		if (has_key(b, m->public_key) || has_key(b, m->sign_key))
+			return "key";
+	}
+	return has_key(b, a->admin) || has_key(b, a->client) ? "key" : NULL;
+}
+
+static int load_cards(struct founding *f, struct pbft_card *cards, const char *const *paths)
+{
+	for (u32 i = 0; paths[i]; i++) {
+		if (i == PBFT_ADMINS_MAX)
+			return usage_error(f->cmd, "a cluster has at most %u administrators, and each card brings one", i);
+		if (load_card(f->cmd, &cards[i], paths[i]))
+			return EXIT_FAILED;
+		for (u32 j = 0; j < i; j++)
+			if (shared_by(&cards[i], &cards[j]))
+				return failed(f->cmd, "%s and %s have the same %s: give one card of each organisation, and ask them which is theirs",
+					      paths[j], paths[i], shared_by(&cards[i], &cards[j]));
+		f->card[f->n_cards++] = &cards[i];
+	}
+	return 0;
+}
+
+static int write_founding(const struct init *in)
+{
+	const char *path = in->output ?: FOUNDING_FILE;
+	char *text = new_cluster_text(&in->cluster);
+	const int rc = !text ? -ENOMEM :
+		       pbft_file_write(path, text, strlen(text), 0644, PBFT_FILE_SYNC | PBFT_FILE_EXCL);
+
+	free(text);
+	if (rc)
+		return failed(in->f.cmd, "%s cannot be written: %s%s", path, strerror(-rc),
+			      rc != -EEXIST ? "" : "; each run of init founds another cluster, so remove that file only if nobody has joined with it, or see --output");
+	warn_of_owners(in->f.cmd, &in->cluster);
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_string(o, "file", path);
+		put_control(o, &in->cluster);
+		print_json(o);
+		return 0;
+	}
+	printf("Wrote %s, which has no secrets: send it to each organisation.\n", path);
+	report_restore(in);
+	printf("Each reads it by pbftctl check, compares the fingerprint with each of the others, and runs:\n"
+	       "  pbftctl join %s --fingerprint FINGERPRINT\n", path);
+	return 0;
+}
+
+static int init_cards(struct init *in, const char *const *paths)
+{
+	struct pbft_card *cards = calloc(PBFT_ADMINS_MAX, sizeof(*cards));
+	const int rc = !cards ? failed(in->f.cmd, "out of memory") :
+		       load_cards(&in->f, cards, paths) ?: compose_cluster(in) ?: write_founding(in);
+
+	free(cards);
+	return rc;
+}
+
+/* ---- the command ----------------------------------------------------------------------- */
+
+static int check_arguments(const struct founding *f, const char *const *args)
+{
+	for (const char *const *arg = args; *arg; arg++)
+		if (names_card(*arg) != names_card(*args))
+			return usage_error(f->cmd, "%s is a card, and %s is not, because a card's name ends in " CARD_SUFFIX ": give only cards or only machines; pbftctl card makes a card for your own machines",
+					   names_card(*arg) ? *arg : *args, names_card(*arg) ? *args : *arg);
+	if (!f->saved.path && (f->saved.cluster_file || f->saved.unconfirmed))
+		return usage_error(f->cmd, "-c and --unconfirmed are about the snapshot of --from");
+	return check_service_option(f->cmd, f->service);
 }
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	const char *machines[PBFT_N_MAX + 1] = { 0 };
-	struct init in = { .cmd = cmd };
+	const char *args[PBFT_N_MAX + 1] = { 0 };
+	struct init in = { .f.cmd = cmd };
+	struct founding *f = &in.f;
 	const struct opt opts[] = {
-		{ .name = "output", .letter = 'o', .value = &in.dir },
-		{ .name = "service", .value = &in.service },
-		{ .name = "set", .values = &in.set },
-		{ .name = "from", .value = &in.from },
-		{ .name = "after-revision", .number = &in.revision,
+		{ .name = "output", .letter = 'o', .value = &in.output },
+		{ .name = "service", .value = &f->service },
+		{ .name = "set", .values = &f->set },
+		{ .name = "weights", .value = &f->weights },
+		{ .name = "from", .value = &f->saved.path },
+		{ .name = "cluster", .letter = 'c', .value = &f->saved.cluster_file },
+		{ .name = "unconfirmed", .flag = &f->saved.unconfirmed },
+		{ .name = "after-revision", .number = &f->revision,
 		  .range = NUMBER(1, PBFT_ORIGIN_REVISION_MAX) },
-		IMPORT_OPTIONS(&in.accepted),
+		IMPORT_OPTIONS(&f->saved.accepted),
 	};
-	const int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), machines, 1, PBFT_N_MAX) ?:
-		       generate(&in, machines);
+	const int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), args, 1, PBFT_N_MAX) ?:
+		       check_arguments(f, args) ?:
+		       (names_card(args[0]) ? init_cards : init_machines)(&in, args);
 
-	pbft_snap_info_free(&in.snapshot);
-	free(in.text);
-	free(in.file);
-	explicit_bzero(&in, sizeof(in));
+	saved_free(&f->saved);
+	pbft_cluster_free(&in.cluster);
 	return rc;
 }
 
 const struct command cmd_init = {
 	.name = "init",
-	.args = "MACHINE... [-o DIR] [--service SERVICE] [--set Key=Value]... [--from SNAPSHOT] [--after-revision N] " IMPORT_ARGS,
-	.summary = "Create the bundles that machines use to join a new cluster.",
+	.args = "MACHINE...|CARD... [-o DIR|FILE] [--service SERVICE] [--set Key=Value]... [--weights LIST] [--from SNAPSHOT] [-c CLUSTERFILE] [--unconfirmed] [--after-revision N] " IMPORT_ARGS,
+	.summary = "Found a cluster: write its machines' bundles, or combine cards.",
 	.help =
-	"A MACHINE is a host name or an address, with :PORT unless that is " DEFAULT_PORT ".\n"
-	"  -o, --output DIR   a new directory for bundles and keys; default: cluster\n"
+	"A MACHINE is a host name or an address, with :PORT unless that is " DEFAULT_PORT ". All keys are\n"
+	"then made here. Organisations that do not trust each other each send a CARD from\n"
+	"pbftctl card instead, and get a founding file, which has no secrets.\n"
+	"  -o, --output DIR   a new directory for bundles and keys; default: cluster; with\n"
+	"                     cards, the founding file; default: " FOUNDING_FILE "\n"
 	"  --service SERVICE  mvcc, the default; kv, redis, the program exec:/PATH, or the\n"
 	"                     library /PATH.so, which each machine has at that path\n"
 	"  --set Key=Value    add a [Cluster] setting, such as Timeout=500ms; may be repeated\n"
+	"  --weights LIST     the machines' weights in the order given, such as 2,2,1,1,1\n"
 	"  --from SNAPSHOT    start the cluster with the state and clients of this snapshot,\n"
 	"                     which may be one of etcd\n"
+	"  -c, --cluster FILE the saved cluster's file, whose voters must have signed the\n"
+	"                     snapshot; default: cluster.old/cluster.conf, or the usual one\n"
+	"  --unconfirmed      restore a snapshot that those voters have not signed\n"
 	"  --after-revision N with --from: begin above revision N, whatever the clocks say\n"
 	"  --without-auth     import an etcd although its authentication is lost\n"
 	"  --ignore-alarm     import an etcd although it has the alarm CORRUPT\n",
