@@ -72,6 +72,8 @@ struct pbft_apply {
 	struct pbft_memo {
 		u64 changes, number[16];
 	} memo;
+	/* The heads of the ledger's tree that the last batch has offered, as struct pbft_statement. */
+	struct buf tree_heads;
 	struct pbft_budget budget;
 	struct pbft_holders holders;
 };

@@ -14,6 +14,7 @@ static void free_apply(struct pbft_apply *a)
 	pbft_store_results_free(&a->read_result);
 	free(a->skipped);
 	free(a->traces);
+	buf_free(&a->tree_heads);
 	free(a);
 }
 

@@ -250,6 +250,16 @@ static int answer_rosters(struct pbft_op *op)
 	return err;
 }
 
+static int answer_position(struct pbft_op *op)
+{
+	const struct pbft_store *st = op->st;
+	const __le64 position[] = { cpu_to_le64(st->head.seq + 1), cpu_to_le64(st->used + st->results) };
+	const bool allowed = pbft_role_allows_key(op->role, PBFT_ACCESS_READ, "", 0);
+
+	op->result.len = pbft_members_op((void *)op->result.out, 0, position, allowed ? sizeof(position) : 0);
+	return 0;
+}
+
 static int extend_chain(struct pbft_store *st)
 {
 	struct buf link = {};
@@ -271,6 +281,9 @@ int pbft_apply_members_execute(struct pbft_op *op)
 	if (request->code == PBFT_MEMBERS_ROSTERS && op->len == PBFT_MEMBERS_HEAD + sizeof(__le32) &&
 	    pbft_digest_is_set(&st->members.ledger.roster))
 		return answer_rosters(op);
+	if (request->code == PBFT_MEMBERS_POSITION && op->len == PBFT_MEMBERS_HEAD &&
+	    pbft_digest_is_set(&st->members.ledger.roster))
+		return answer_position(op);
 	len = pbft_members_execute(&st->members, st->opts.file, op->client, &head, request, op->len,
 				   result);
 	if (len < 0)

@@ -343,6 +343,7 @@ int main(int argc, char **argv)
 	struct pbft_manager manager = {
 		.listeners.frontend.lock = PTHREAD_MUTEX_INITIALIZER,
 		.listeners.clone.lock = PTHREAD_MUTEX_INITIALIZER,
+		.listeners.notary.lock = PTHREAD_MUTEX_INITIALIZER,
 	};
 	struct pbft_activity_file activity = { .o = &o, .config = &manager.config, .fd = -1 };
 	struct pbft_self_check check;
@@ -354,6 +355,8 @@ int main(int argc, char **argv)
 
 	pbft_output_begin();
 	pbft_disable_coredump();
+	if (argc == 2 && !strcmp(argv[1], PBFT_SENDER_OPTION))
+		return pbft_sender_main();
 	pbft_options_parse(&o, argc, argv);
 	pbft_log_verbose(o.verbose);
 	if (o.dump_head)

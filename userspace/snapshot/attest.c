@@ -11,6 +11,7 @@
  * many consecutive checkpoints get different slots with any checkpoint interval.
  */
 #define SLOTS	262139
+#define HEAD_SLOTS 65521
 
 struct pbft_digest pbft_state_id(u64 cluster, const struct pbft_log_head *head,
 				 const struct pbft_digest *root)
@@ -35,15 +36,16 @@ struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id)
 	return op;
 }
 
-/* Read or, if @store, write the id of checkpoint @seq in the file of checkpoint ids. */
-static bool access_slot(const struct pbft_store *st, u64 seq, struct pbft_digest *id, bool store)
+/* Read or, if @store, write the slot of @s. Those of the tree's heads follow those of the checkpoints. */
+static bool access_slot(const char *dir, const struct pbft_statement *s, struct pbft_digest *id, bool store)
 {
-	const off_t at = seq % SLOTS * sizeof(*id);
+	const off_t at = (s->kind == PBFT_STATES_TREE ? SLOTS + s->number % HEAD_SLOTS : s->number % SLOTS) *
+			 sizeof(*id);
 	char path[PATH_MAX];
 	ssize_t n;
 	int fd;
 
-	if (snprintf(path, sizeof(path), "%s/" PBFT_CHECKPOINTS_FILE, st->opts.dir) >= PATH_MAX)
+	if (snprintf(path, sizeof(path), "%s/" PBFT_CHECKPOINTS_FILE, dir) >= PATH_MAX)
 		return false;
 	fd = open(path, O_CLOEXEC | (store ? O_WRONLY | O_CREAT : O_RDONLY), 0600);
 	if (fd < 0)
@@ -53,24 +55,53 @@ static bool access_slot(const struct pbft_store *st, u64 seq, struct pbft_digest
 	return n == sizeof(*id);
 }
 
+/* The id of a snapshot already covers its cluster and its batch. */
+static struct pbft_digest id_of(u64 cluster, const struct pbft_statement *s)
+{
+	const struct {
+		__le64 cluster, size;
+		struct pbft_digest root;
+	} head = { cpu_to_le64(cluster), cpu_to_le64(s->number), s->digest };
+
+	return s->kind == PBFT_STATES_TREE ? pbft_hash_labelled("pbft tree head", &head, sizeof(head)) :
+					     s->digest;
+}
+
+void pbft_attest_statement(const struct pbft_store *st, const struct pbft_statement *s)
+{
+	struct pbft_digest id = id_of(st->opts.cluster, s);
+
+	access_slot(st->opts.dir, s, &id, true);
+}
+
 void pbft_attest_record(const struct pbft_store *st, const struct pbft_log_head *head,
 			const struct pbft_digest *root)
 {
-	struct pbft_digest id = pbft_state_id(st->opts.cluster, head, root);
+	pbft_attest_statement(st, &(struct pbft_statement){
+		PBFT_STATES_SNAPSHOT, head->seq, pbft_state_id(st->opts.cluster, head, root),
+	});
+}
 
-	access_slot(st, head->seq, &id, true);
+bool pbft_attest_knows(const char *dir, u64 cluster, const struct pbft_statement *s)
+{
+	const struct pbft_digest id = id_of(cluster, s);
+	struct pbft_digest stored;
+
+	return access_slot(dir, s, &stored, false) && pbft_digest_is_set(&stored) &&
+	       pbft_digest_eq(&stored, &id);
 }
 
 static bool attests(const struct pbft_store *st, const struct pbft_store_req *req)
 {
-	static const struct pbft_digest unused;
 	const struct pbft_attest_op *op = req->op;
-	struct pbft_digest id;
+	struct pbft_statement s;
 
-	return req->op_len == sizeof(*op) && pbft_is_members_op(op, req->op_len) &&
-	       op->code == PBFT_MEMBERS_ATTEST && pbft_members_serves(&st->members, req->client) &&
-	       access_slot(st, le64_to_cpu(op->seq), &id, false) && !pbft_digest_eq(&id, &unused) &&
-	       !memcmp(id.b, op->id, sizeof(op->id));
+	if (req->op_len != sizeof(*op) || !pbft_is_members_op(op, req->op_len) ||
+	    op->code != PBFT_MEMBERS_ATTEST || !pbft_members_serves(&st->members, req->client))
+		return false;
+	s = (struct pbft_statement){ PBFT_STATES_SNAPSHOT, .number = le64_to_cpu(op->seq) };
+	memcpy(s.digest.b, op->id, sizeof(op->id));
+	return pbft_attest_knows(st->opts.dir, st->opts.cluster, &s);
 }
 
 void pbft_attest_answer(const struct pbft_store *st, const struct pbft_store_req *reqs, u32 count,

@@ -13,6 +13,7 @@
 #ifndef PBFT_SNAPSHOT_ATTEST_H
 #define PBFT_SNAPSHOT_ATTEST_H
 
+#include "lib/ledger/statement.h"
 #include "store/store.h"
 
 #define PBFT_MEMBERS_ATTEST	0x80
@@ -42,6 +43,10 @@ struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id);
  */
 void pbft_attest_record(const struct pbft_store *st, const struct pbft_log_head *head,
 			const struct pbft_digest *root);
+/* Likewise for any statement. The daemon will sign it, so its batch must have committed. */
+void pbft_attest_statement(const struct pbft_store *st, const struct pbft_statement *s);
+/* Has the daemon of the database @dir recorded @s? This is thread-safe. */
+bool pbft_attest_knows(const char *dir, u64 cluster, const struct pbft_statement *s);
 /*
  * Answer clients' queries whether a snapshot is one of our checkpoints. Executing such a query
  * always yields a refusal, because the checkpoints that a replica remembers must not affect the

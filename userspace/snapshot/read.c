@@ -45,7 +45,8 @@ static int fill(struct reader *r, size_t len)
 	r->len -= r->at;
 	r->at = 0;
 	while (r->len < len) {
-		const ssize_t n = TEMP_FAILURE_RETRY(read(r->f->fd, r->buf + r->len, CHUNK));
+		const ssize_t n = r->f->transfer ? r->f->transfer(r->f, r->buf + r->len, CHUNK) :
+				  TEMP_FAILURE_RETRY(read(r->f->fd, r->buf + r->len, CHUNK));
 		const int rc = -errno;
 
 		if (n < 0)

@@ -56,7 +56,8 @@ static int flush(struct writer *w)
 	ssize_t n;
 
 	for (size_t at = 0; at < w->len; at += n) {
-		n = TEMP_FAILURE_RETRY(write(w->f->fd, w->buf + at, w->len - at));
+		n = w->f->transfer ? w->f->transfer(w->f, w->buf + at, w->len - at) :
+				     TEMP_FAILURE_RETRY(write(w->f->fd, w->buf + at, w->len - at));
 		if (n < 0) {
 			const int rc = -errno;
 

@@ -8,6 +8,20 @@ struct pbft_digest pbft_snap_fingerprint(const struct pbft_snap_info *info)
 	return info->members.now ? info->members.now->fingerprint : (struct pbft_digest){};
 }
 
+bool pbft_descends_from(const struct pbft_cluster *c, const struct pbft_snap_info *info)
+{
+	const struct pbft_digest fingerprint = pbft_snap_fingerprint(info);
+
+	return pbft_digest_is_set(&fingerprint) && pbft_digest_eq(&c->restored.from, &fingerprint);
+}
+
+struct pbft_trust pbft_snap_trust(const struct pbft_cluster *c, const struct pbft_snap_info *info)
+{
+	if (pbft_descends_from(c, info) && c->restored.confirmed)
+		return (struct pbft_trust){ .fingerprint = c->restored.from };
+	return (struct pbft_trust){ .file = c };
+}
+
 int pbft_snap_confirm(const struct pbft_snap_info *info, const struct pbft_trust *trust,
 		      struct pbft_signers *signers, char *err)
 {
@@ -25,6 +39,8 @@ int pbft_snap_confirm(const struct pbft_snap_info *info, const struct pbft_trust
 	else
 		rc = pbft_chain_read(&chain, rest, trust, why) ?:
 		     pbft_statement_verify(&s, &note, &chain, signers, why);
+	if (!rc && signers->roster.cluster != info->cluster)
+		rc = pbft_invalid(why, "it is the state of another cluster than that of its signers");
 	pbft_chain_free(&chain);
 	return rc ? pbft_snap_fail(err, rc, "the snapshot is not confirmed: %s", why) : 0;
 }

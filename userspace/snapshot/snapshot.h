@@ -18,6 +18,8 @@ struct pbft_snap_file {
 	int fd;
 	const char *name;		/* file name for error messages */
 	void (*progress)(void);		/* optional; called for each record */
+	/* Optional: this takes the place of read() or write(), and sets errno like them. */
+	ssize_t (*transfer)(const struct pbft_snap_file *f, void *data, size_t len);
 	/* For a file in another program's format, this takes the place of pbft_snap_read(). */
 	int (*import)(const struct pbft_snap_file *f, struct pbft_snap_consumer *c,
 		      struct pbft_snap_info *info, char *err);
@@ -68,6 +70,10 @@ int pbft_snap_verify(const struct pbft_snap_file *f, struct pbft_snap_info *info
 
 /* Return the fingerprint that the records of a file state, or zero. */
 struct pbft_digest pbft_snap_fingerprint(const struct pbft_snap_info *info);
+/* Does @c belong to a cluster that was itself restored from the saved one? */
+bool pbft_descends_from(const struct pbft_cluster *c, const struct pbft_snap_info *info);
+/* Return whose signatures count for the owner of @c: its voters, or those before its restore. */
+struct pbft_trust pbft_snap_trust(const struct pbft_cluster *c, const struct pbft_snap_info *info);
 /* Check that a quorum of the trusted cluster has signed the file. Otherwise return -EBADMSG. */
 int pbft_snap_confirm(const struct pbft_snap_info *info, const struct pbft_trust *trust,
 		      struct pbft_signers *signers, char *err);

@@ -6,6 +6,7 @@
 #include <json-c/json.h>
 #include <linux/types.h>
 #include <pbft/health.h>
+#include <pbft/ledger.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -60,6 +61,18 @@ void print_json_string(const char *key, const char *v);
 void print_record_json(const void *key, size_t klen, const void *value, size_t vlen);
 /* Print "WHO: message" or {"program": WHO, "error": message} to standard error. */
 void print_error(const char *who, const char *fmt, va_list ap) __attribute__((format(printf, 2, 0)));
+
+/* ---- author.c ------------------------------------------------------------------- */
+
+struct author_text {
+	char s[200];
+};
+
+/* Format a time in ns since 1970 as RFC 3339 in UTC, or 0 as "-". */
+struct short_text utc_text(u64 ns);
+struct author_text author_text(const struct pbft_author *a);
+/* Add those of the members time, client, name and public_key that are known. */
+void put_author(struct json_object *o, const struct pbft_author *a);
 
 /* ---- error.c -------------------------------------------------------------------- */
 

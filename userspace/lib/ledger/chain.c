@@ -69,8 +69,13 @@ static int check_trust(struct pbft_chain *chain, const struct pbft_trust *trust,
 	chain->trusted_epoch = chain->first_epoch;
 	if (c && !c->n_admins)
 		return pbft_invalid(why, "the cluster file has no administrators, so its voters sign nothing");
+	if (c && pbft_digest_is_set(&c->fingerprint) && !pbft_digest_eq(known, &c->fingerprint))
+		return pbft_invalid(why, "the cluster file has another fingerprint than the one given");
 	if (pbft_digest_is_set(known) && !pbft_digest_eq(known, &chain->fingerprint))
-		return pbft_invalid(why, "it is of another cluster, or forged: its fingerprint is %s",
+		return pbft_invalid(why, "%s: its fingerprint is %s",
+				    c && pbft_digest_eq(&c->restored.from, &chain->fingerprint) ?
+				    "it is from before the restore, so it needs the former cluster's file" :
+				    "it is of another cluster, or forged",
 				    pbft_digest_text(&chain->fingerprint).s);
 	if (has_epoch && pbft_chain_roster(chain, c->cfg.epoch, &r))
 		return -ENOMEM;
@@ -105,15 +110,11 @@ int pbft_chain_roster(const struct pbft_chain *chain, u32 epoch, struct pbft_ros
 	return pbft_roster_parse(r, &(struct span){ chain->text.s + start, chain->text.len - start });
 }
 
-struct span pbft_chain_until(const struct pbft_chain *chain, u32 epoch)
-{
-	return epoch == chain->last_epoch ? chain->text :
-	       (struct span){ chain->text.s, start_of(chain, epoch + 1) };
-}
-
 int pbft_chain_verify(const struct pbft_chain *chain, const struct pbft_note *note,
 		      struct pbft_signers *signers, char *why)
 {
+	signers->fingerprint = chain->fingerprint;
+	signers->restored = chain->restored;
 	for (u64 end = chain->last_epoch + 1ull; end > chain->trusted_epoch; end--) {
 		const int rc = pbft_chain_roster(chain, end - 1, &signers->roster) ?:
 			       pbft_note_verify(note, &signers->roster, &signers->set);

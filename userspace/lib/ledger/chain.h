@@ -35,13 +35,13 @@ int pbft_chain_read(struct pbft_chain *chain, struct span text, const struct pbf
 void pbft_chain_free(struct pbft_chain *chain);
 /* Get the roster of an epoch of the chain. Return 0 or -ENOMEM. */
 int pbft_chain_roster(const struct pbft_chain *chain, u32 epoch, struct pbft_roster *r);
-/* Return the part of the chain that leads to one of its epochs. */
-struct span pbft_chain_until(const struct pbft_chain *chain, u32 epoch);
 
-/* The voters who have signed a note. */
+/* The voters who have signed a note, and their cluster. */
 struct pbft_signers {
 	struct pbft_roster roster;
 	u64 set;
+	struct pbft_digest fingerprint;
+	struct pbft_restored restored;
 };
 
 /* Find the latest roster of @chain of which a quorum has signed @note. */

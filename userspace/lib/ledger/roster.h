@@ -33,6 +33,12 @@ void pbft_roster_print(struct buf *out, const struct pbft_roster *r);
 /* Parse the roster with which @rest begins, and remove it. Return 0, -EBADMSG or -ENOMEM. */
 int pbft_roster_parse(struct pbft_roster *r, struct span *rest);
 struct pbft_digest pbft_roster_hash(struct span text);
+
+static inline u64 pbft_roster_all(const struct pbft_roster *r)
+{
+	return U64_MAX >> (64 - r->n);
+}
+
 u32 pbft_roster_weight(const struct pbft_roster *r, u64 voters);
 /* Do @r and @c agree on the epoch, its voters, their weights and the quorum? */
 bool pbft_roster_matches(const struct pbft_roster *r, const struct pbft_cluster *c);

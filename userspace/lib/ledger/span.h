@@ -4,14 +4,14 @@
 #define PBFT_LIB_LEDGER_SPAN_H
 
 #include <errno.h>
+#include <pbft/ledger.h>
 #include <stdio.h>
 
 #include "lib/crypto/base64.h"
 #include "core/base/types.h"
 
-/* Functions of the ledger that take @why write a message of at most this size there. */
-#define PBFT_PROOF_WHY_MAX	400
-#define pbft_invalid(why, ...)	(snprintf(why, PBFT_PROOF_WHY_MAX, __VA_ARGS__), -EBADMSG)
+#define pbft_explain(why, rc, ...)	(snprintf(why, PBFT_PROOF_WHY_MAX, __VA_ARGS__), rc)
+#define pbft_invalid(why, ...)		pbft_explain(why, -EBADMSG, __VA_ARGS__)
 
 struct span {
 	const char *s;
@@ -21,6 +21,11 @@ struct span {
 static inline struct span span_of(const struct buf *b)
 {
 	return (struct span){ (const char *)b->data ?: "", b->len };
+}
+
+static inline struct span span_of_string(const char *s)
+{
+	return (struct span){ s, strlen(s) };
 }
 
 static inline struct span span_between(struct span from, struct span rest)
@@ -35,7 +40,7 @@ static inline bool span_equal(struct span a, struct span b)
 
 static inline bool span_is(struct span a, const char *text)
 {
-	return span_equal(a, (struct span){ text, strlen(text) });
+	return span_equal(a, span_of_string(text));
 }
 
 /* Move the first @len bytes of @rest to @head, if it has that many. */

@@ -32,3 +32,17 @@ int pbft_statement_verify(const struct pbft_statement *s, const struct pbft_note
 	buf_free(&text);
 	return rc;
 }
+
+int pbft_checkpoint_verify(struct pbft_statement *s, struct span text, const struct pbft_chain *chain,
+			   struct pbft_signers *signers, char *why)
+{
+	struct span rest = text, line;
+	struct pbft_note note;
+
+	s->kind = PBFT_STATES_TREE;
+	if (!pbft_note_parse(&note, &rest) || rest.len || !span_cut(&text, '\n', &line) ||
+	    !span_cut(&text, '\n', &line) || !span_number(line, &s->number) ||
+	    !span_cut(&text, '\n', &line) || !span_base64(line, &s->digest, sizeof(s->digest)))
+		return pbft_invalid(why, "its checkpoint is malformed");
+	return pbft_statement_verify(s, &note, chain, signers, why);
+}

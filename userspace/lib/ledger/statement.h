@@ -19,5 +19,17 @@ void pbft_statement_print(struct buf *out, const struct pbft_statement *s,
 /* Check that @note states @s, with a quorum of @chain. Return as pbft_chain_verify(). */
 int pbft_statement_verify(const struct pbft_statement *s, const struct pbft_note *note,
 			  const struct pbft_chain *chain, struct pbft_signers *signers, char *why);
+/* Verify the note @text, and set @s to the tree's head that it states. */
+int pbft_checkpoint_verify(struct pbft_statement *s, struct span text, const struct pbft_chain *chain,
+			   struct pbft_signers *signers, char *why);
+
+#define PBFT_SIGN_MAGIC	"pbftsign"
+
+/* Anybody may send this to a daemon by TCP. It answers with its signature, or else with zeros. */
+struct pbft_sign_request {
+	char magic[8] __nonstring;
+	__le64 kind, number;
+	struct pbft_digest digest;
+};
 
 #endif /* PBFT_LIB_LEDGER_STATEMENT_H */

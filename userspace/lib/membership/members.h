@@ -116,6 +116,11 @@ enum pbft_members_type {
 	PBFT_MEMBERS_ENDORSE,	/* the body is a voter's signature of the next roster */
 	/* The body is a le32. The result has that piece of the chain, or nothing after the last. */
 	PBFT_MEMBERS_ROSTERS,
+	/*
+	 * Begins the saving of a snapshot. The result has the batch and the state's bytes, each as a
+	 * le64, or nothing for a client that may not read all keys.
+	 */
+	PBFT_MEMBERS_POSITION,
 };
 
 struct pbft_members_ready {

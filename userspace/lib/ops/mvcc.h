@@ -29,10 +29,15 @@ enum mvcc_opcode {
 	MVCC_OP_PAGE,		/* read the next page of a range's results */
 	MVCC_OP_VALUE,		/* read a piece of a large value */
 	MVCC_OP_EVENTS,
-	/* The remaining ones begin with cluster version 5. */
+	/* The next three begin with cluster version 5. */
 	MVCC_OP_VALUES,		/* read a part of the concatenation of several values */
 	MVCC_OP_WATCH,		/* a watch's STATUS, and the first revision that concerns it */
 	MVCC_OP_MANY,		/* several operations for which mvcc_is_brief() holds */
+	/* These begin with cluster version 7: see mvcc_ledger.h. */
+	MVCC_OP_LOG,		/* read a page of events with their authors */
+	MVCC_OP_SEAL,		/* append events to the ledger's tree */
+	MVCC_OP_ENTRIES,	/* read what has been appended */
+	MVCC_OP_RECEIPT,	/* append an entry about a key's present value */
 };
 
 /*
@@ -54,6 +59,7 @@ static inline bool mvcc_is_brief(u8 opcode)
 /* Result codes in addition to enum pbft_mvcc_error. The client library retries after these. */
 #define MVCC_BUSY	64	/* the batch has reached its limit on work: try again */
 #define MVCC_NO_UPLOAD	65	/* the upload has expired */
+#define MVCC_NO_RECEIPTS 67	/* the client has used up its room for receipts; it does not retry */
 
 /* Large values are read and uploaded in pieces of this many bytes. */
 #define MVCC_PIECE	(56 * 1024)

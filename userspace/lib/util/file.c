@@ -184,6 +184,16 @@ int pbft_file_replace_nosync(const char *path, const void *data, size_t len)
 	return pbft_file_write(path, data, len, 0600, PBFT_FILE_INHERIT);
 }
 
+int pbft_write_all(int fd, const void *data, size_t len)
+{
+	for (ssize_t n; len; len -= n, data = (const u8 *)data + n) {
+		n = TEMP_FAILURE_RETRY(write(fd, data, len));
+		if (n < 0)
+			return -errno;
+	}
+	return 0;
+}
+
 struct pbft_path pbft_path_in(const char *dir, const char *name)
 {
 	struct pbft_path path;

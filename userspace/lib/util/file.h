@@ -48,6 +48,8 @@ int pbft_file_write(const char *path, const void *data, size_t len, mode_t mode,
 int pbft_file_replace(const char *path, const void *data, size_t len);
 /* Like pbft_file_replace(), but without syncing, so a power cut may leave any contents. */
 int pbft_file_replace_nosync(const char *path, const void *data, size_t len);
+/* Write all @len bytes to @fd, which blocks. */
+int pbft_write_all(int fd, const void *data, size_t len);
 /* Make the name @path durable in its directory. */
 int pbft_file_sync_name(const char *path);
 

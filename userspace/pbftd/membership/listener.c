@@ -10,7 +10,7 @@
 #include "listener.h"
 #include "lib/util/stream_server.h"
 
-/* Added to the listener thread's nice value once it serves open (unregistered) clients. */
+/* Added to the listener thread's nice value once it serves open clients or the ledger. */
 #define NICE	10
 
 struct pbft_listener {
@@ -19,11 +19,20 @@ struct pbft_listener {
 	const char *dir;
 	struct pbft_frontend *frontend;
 	struct pbft_clone_check *clone;
+	struct pbft_notary *notary;
 	struct pbft_server server;
 	pthread_t thread;
 	int stop;
 	bool niced;
 };
+
+/* Keep strangers from slowing the replica. On Linux the nice value is per thread. */
+static void lower_priority(struct pbft_listener *d)
+{
+	if (!d->niced)
+		setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICE);
+	d->niced = true;
+}
 
 static size_t open_client(struct pbft_listener *d, struct pbft_connection *c)
 {
@@ -65,6 +74,28 @@ static size_t greeting(struct pbft_listener *d, struct pbft_connection *c)
 	return c->in_len;
 }
 
+static size_t sign(struct pbft_listener *d, struct pbft_connection *c)
+{
+	u8 signature[PBFT_SIGNATURE_LEN];
+
+	if (c->in_len < sizeof(struct pbft_sign_request))
+		return 0;
+	lower_priority(d);
+	pbft_notary_sign(d->notary, (const void *)c->in, signature);
+	pbft_server_send(&d->server, c, signature, sizeof(signature));
+	return sizeof(struct pbft_sign_request);
+}
+
+static size_t send_snapshot(struct pbft_listener *d, struct pbft_connection *c)
+{
+	if (c->in_len < sizeof(struct pbft_save_request))
+		return 0;
+	lower_priority(d);
+	pbft_notary_send(d->notary, (const void *)c->in, c->fd);
+	c->ends = true;
+	return c->in_len;
+}
+
 static size_t request(struct pbft_server *server, struct pbft_connection *c)
 {
 	struct pbft_listener *d = container_of(server, struct pbft_listener, server);
@@ -79,6 +110,10 @@ static size_t request(struct pbft_server *server, struct pbft_connection *c)
 		return open_client_encrypted(d, c);
 	if (!memcmp(c->in, PBFT_GREETING_MAGIC, strlen(PBFT_GREETING_MAGIC)))
 		return greeting(d, c);
+	if (!memcmp(c->in, PBFT_SIGN_MAGIC, strlen(PBFT_SIGN_MAGIC)))
+		return sign(d, c);
+	if (!memcmp(c->in, PBFT_SAVE_MAGIC, strlen(PBFT_SAVE_MAGIC)))
+		return send_snapshot(d, c);
 	s = pbft_stored_cert(d->dir, *(const struct pbft_cert_id *)c->in);
 	if (s)
 		pbft_server_send(server, c, s, le32_to_cpu(s->len));
@@ -89,18 +124,6 @@ static size_t request(struct pbft_server *server, struct pbft_connection *c)
 	return c->in_len;
 }
 
-/*
- * Lower this thread's priority once it serves open clients, so that they cannot slow the replica.
- * On Linux the nice value is per thread.
- */
-static void lower_priority(struct pbft_listener *d)
-{
-	if (d->niced || !pbft_frontend_is_open(d->frontend))
-		return;
-	setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICE);
-	d->niced = true;
-}
-
 static void *serve(void *arg)
 {
 	struct pbft_listener *d = arg;
@@ -108,7 +131,8 @@ static void *serve(void *arg)
 			      { .fd = d->stop, .events = POLLIN } };
 
 	while (poll(p, ARRAY_SIZE(p), -1) < 0 || !p[1].revents) {
-		lower_priority(d);
+		if (!d->niced && pbft_frontend_is_open(d->frontend))
+			lower_priority(d);
 		pbft_server_poll(&d->server);
 	}
 	return NULL;
@@ -148,7 +172,7 @@ static int add(struct pbft_listeners *listeners, const char *dir, const struct s
 		return -ENOMEM;
 	*d = (struct pbft_listener){
 		.next = listeners->first, .at = *at, .dir = dir, .frontend = &listeners->frontend,
-		.clone = &listeners->clone,
+		.clone = &listeners->clone, .notary = &listeners->notary,
 	};
 	rc = begin(d);
 	if (rc)

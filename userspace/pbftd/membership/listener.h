@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The daemon's TCP listeners, which use the replica's address and port. They serve the stored
- * certificates to anybody, and accept requests from open (unregistered) clients.
+ * certificates and the ledger (notary.h), and accept requests from open (unregistered) clients.
  *
  * Each listener is a thread that does not depend on the replica. It therefore keeps answering while
  * the replica restarts, and unknown senders cannot delay that restart.
@@ -10,6 +10,7 @@
 #define PBFT_PBFTD_MEMBERSHIP_LISTENER_H
 
 #include "clone.h"
+#include "notary.h"
 #include "pbftd/open/frontend.h"
 #include "pbftd/config/node_config.h"
 
@@ -17,6 +18,7 @@ struct pbft_listeners {
 	struct pbft_listener *first;
 	struct pbft_frontend frontend;
 	struct pbft_clone_check clone;
+	struct pbft_notary notary;
 };
 
 /*

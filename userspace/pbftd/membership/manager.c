@@ -35,6 +35,7 @@ static int begin(struct pbft_task *t)
 
 void pbft_manager_end(struct pbft_manager *s)
 {
+	pbft_notary_end(&s->listeners.notary);
 	pbft_member_client_end(&s->member_client);
 	pbft_signatures_end(&s->bootstrap);
 	pbft_signatures_end(&s->epoch_cert);
@@ -271,7 +272,8 @@ static int manage(struct pbft_manager *s, u64 now)
 		rc = apply_changes(s);
 	if (rc || !pbft_has_admins(&s->config))
 		return rc;
-	rc = pbft_node_release(&s->config, is_released(s)) ?: close_epoch(s, now) ?:
+	rc = store_failed(s, pbft_notary_tick(&s->listeners.notary, &s->config, &s->members)) ?:
+	     pbft_node_release(&s->config, is_released(s)) ?: close_epoch(s, now) ?:
 	     (s->backend ? collect_bootstrap_cert(s, now) ?: publish_requirements(s, now) : 0);
 	if (rc || !s->config.self)
 		return rc;

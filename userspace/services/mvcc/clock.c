@@ -131,6 +131,7 @@ int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick)
 
 	if (err)
 		return err;
+	m.is_tick = true;
 	mvcc_put(m.out, m.meta.clock, 8);
 	/*
 	 * Expire leases and purge history. The first clock update (tick) of a batch does so even if

@@ -64,7 +64,7 @@ int mvcc_op_compact(struct mvcc *m, struct mvcc_reader *r)
 		return PBFT_MVCC_FUTURE_REVISION;
 	mvcc_compact(m, revision);
 	mvcc_put(m->out, m->revision, 8);
-	return 0;
+	return mvcc_has(m, LEDGER) ? mvcc_ledger_compacted(m, revision) : 0;
 }
 
 /*
@@ -168,9 +168,12 @@ int mvcc_purge(struct mvcc *m, u32 events)
 		if (n < 0)
 			return n;
 		if (!n || e->v.pos.rev >= meta->released) {
-			meta->purged_rev = meta->released;
-			meta->purged_index = 0;
-			return 0;
+			err = mvcc_has(m, LEDGER) ? mvcc_ledger_purge(m, &events) : 0;
+			if (events) {
+				meta->purged_rev = meta->released;
+				meta->purged_index = 0;
+			}
+			return err;
 		}
 		meta->purged_rev = e->v.pos.rev;
 		meta->purged_index = e->v.pos.index + 1;

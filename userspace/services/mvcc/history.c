@@ -58,6 +58,7 @@ void mvcc_encode_event(struct pbft_kv_writer *w, const struct mvcc_event *e)
 	mvcc_put_pos(w, e->jump);
 	mvcc_put_string(w, e->key);
 	mvcc_put_bytes(w, e->piece.data, e->piece.len);
+	mvcc_put_bytes(w, e->author.data, e->author.len);
 }
 
 int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
@@ -73,6 +74,7 @@ int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 	e->jump = mvcc_get_pos(&r);
 	e->key = mvcc_get_string(&r);
 	e->piece = mvcc_get_bytes(&r, mvcc_inline_bytes(e->key, e->v.vlen));
+	e->author = mvcc_get_bytes(&r, min_t(size_t, r.left, MVCC_AUTHOR_MAX));
 	if (!mvcc_get_done(&r) || e->key.len > PBFT_MVCC_LONG_KEY_MAX ||
 	    !mvcc_before(e->prev, e->v.pos) || !mvcc_before(e->jump, e->v.pos))
 		return mvcc_damaged(m);
@@ -165,12 +167,8 @@ int mvcc_piece(struct mvcc *m, struct mvcc_pos pos, u32 piece, struct pbft_slice
 	return !err && v.mv_size > MVCC_PIECE ? mvcc_damaged(m) : err;
 }
 
-/*
- * Values are stored in pieces of MVCC_PIECE bytes. Get the piece at @offset in the value of @v,
- * which must exist.
- */
-static int piece_at(struct mvcc *m, const struct mvcc_version *v, u32 offset,
-		    struct pbft_slice *out)
+/* Values are stored in pieces of MVCC_PIECE bytes. */
+int mvcc_piece_at(struct mvcc *m, const struct mvcc_version *v, u32 offset, struct pbft_slice *out)
 {
 	const int err = mvcc_piece(m, v->pos, offset / MVCC_PIECE, out);
 
@@ -184,7 +182,7 @@ int mvcc_write_value(struct mvcc *m, const struct mvcc_version *v, struct pbft_k
 	struct pbft_slice piece;
 
 	for (u32 at = 0; at < v->vlen; at += MVCC_PIECE) {
-		const int err = piece_at(m, v, at, &piece);
+		const int err = mvcc_piece_at(m, v, at, &piece);
 
 		if (err)
 			return err;
@@ -205,7 +203,7 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
 		const u32 len = min_t(u32, common - at, MVCC_PIECE);
 		const u32 work = MVCC_SEEK + len / 512;
 		const int ret = mvcc_charge_work(m, work) ?: mvcc_charge_v3(m, 2 * work) ?:
-				piece_at(m, v, at, &piece);
+				mvcc_piece_at(m, v, at, &piece);
 
 		if (ret)
 			return ret;
@@ -240,11 +238,14 @@ static int find_jump(struct mvcc *m, const struct mvcc_version *old, struct mvcc
 }
 
 static int store_event(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
-		       const struct mvcc_version *v, const u8 *value, u64 batch)
+		       const struct mvcc_version *v, const u8 *value, const struct mvcc_deletion *d)
 {
 	const u32 held = mvcc_inline_bytes(key, v->vlen);
-	struct mvcc_event e = { *v, batch, old->pos, .key = key, .piece = { value, held } };
-	u8 record[MVCC_EVENT_MAX];
+	u8 record[MVCC_EVENT_MAX], author[MVCC_AUTHOR_MAX];
+	struct mvcc_event e = {
+		*v, d ? d->batch : m->op->st->head.seq + 1, old->pos, .key = key, .piece = { value, held },
+		.author = d ? (struct pbft_slice){ d->author, d->author_len } : mvcc_author(m, author),
+	};
 	struct pbft_kv_writer w = { record, sizeof(record), 0 };
 	struct mvcc_key k;
 	int err = find_jump(m, old, &e.jump);
@@ -260,8 +261,10 @@ static int store_event(struct mvcc *m, struct pbft_slice key, const struct mvcc_
 	return err;
 }
 
+/* The event belongs to the large deletion @d, or else to the present operation. */
 static int store_version(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
-			 const struct mvcc_version *v, const struct pbft_slice *value, u64 batch)
+			 const struct mvcc_version *v, const struct pbft_slice *value,
+			 const struct mvcc_deletion *d)
 {
 	u8 head[12 + MVCC_METADATA_SIZE];
 	struct pbft_kv_writer w = { head, sizeof(head), 0 };
@@ -269,7 +272,7 @@ static int store_version(struct mvcc *m, struct pbft_slice key, const struct mvc
 	int err;
 
 	mvcc_encode_head(&w, v);
-	err = store_event(m, key, old, v, value ? value->data : NULL, batch) ?:
+	err = store_event(m, key, old, v, value ? value->data : NULL, d) ?:
 	      mvcc_store_head(m, key, old, v, (struct pbft_slice){ head, w.len });
 	if (err)
 		return err;
@@ -294,7 +297,7 @@ int mvcc_append(struct mvcc *m, struct pbft_slice key, const struct mvcc_version
 		v.vlen = value->len;
 	}
 	m->next.index++;
-	return store_version(m, key, old, &v, value, m->op->st->head.seq + 1);
+	return store_version(m, key, old, &v, value, NULL);
 }
 
 int mvcc_append_deferred(struct mvcc *m, struct mvcc_deletion *d, struct pbft_slice key,
@@ -303,7 +306,7 @@ int mvcc_append_deferred(struct mvcc *m, struct mvcc_deletion *d, struct pbft_sl
 	const struct mvcc_version v = { .pos = { d->start.rev, d->next++ }, .depth = old->depth + 1 };
 
 	mvcc_count_work(m, MVCC_DELETE + mvcc_key_work(key.len));
-	return store_version(m, key, old, &v, NULL, d->batch);
+	return store_version(m, key, old, &v, NULL, d);
 }
 
 u64 mvcc_revision(const struct mvcc *m)

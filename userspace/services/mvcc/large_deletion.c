@@ -28,7 +28,7 @@ static int load(struct mvcc *m, u32 place)
 {
 	struct mvcc_deletion *d = &m->deletion[place];
 	struct mvcc_range range;
-	struct pbft_slice from;
+	struct pbft_slice from, author;
 	struct mvcc_reader r;
 	struct mvcc_key k;
 	const int err = mvcc_load_rare(m, key_of(&k, place), &r);
@@ -42,6 +42,8 @@ static int load(struct mvcc *m, u32 place)
 	d->lease = mvcc_get(&r, 8);
 	range = mvcc_get_range(&r, PBFT_MVCC_LONG_KEY_MAX);
 	from = mvcc_get_string(&r);
+	author = mvcc_get_bytes(&r, min(r.left, sizeof(d->author)));
+	d->author_len = mvcc_keep(d->author, author).len;
 	if (!mvcc_get_done(&r) || from.len > MVCC_BOUND_MAX || d->next >= d->end)
 		return mvcc_damaged(m);
 	set_bounds(d, &range, from);
@@ -77,6 +79,7 @@ static int store(struct mvcc *m, const struct mvcc_deletion *d, u32 place)
 	mvcc_put(&w, d->lease, 8);
 	mvcc_put_range(&w, d->range.key, d->range.end);
 	mvcc_put_string(&w, d->from);
+	mvcc_put_bytes(&w, d->author, d->author_len);
 	return mvcc_store_rare(m, key_of(&k, place), &w);
 }
 
@@ -118,6 +121,7 @@ int mvcc_deletion_begin(struct mvcc *m, const struct mvcc_range *range, u64 leas
 	d->end = d->next + count;
 	d->batch = st->head.seq + 1;
 	d->lease = lease;
+	d->author_len = mvcc_author(m, d->author).len;
 	m->next.index = d->end;
 	set_bounds(d, range, lease ? (struct pbft_slice){ "", 0 } : first);
 	pbft_recent_all_changed(st);

@@ -22,6 +22,10 @@ const struct mvcc_operation mvcc_operations[MVCC_OPCODES] = {
 	[MVCC_OP_VALUES] = { mvcc_op_values, MVCC_FOR_READERS, MVCC_COST_FIXED, PBFT_SINCE_BULK },
 	[MVCC_OP_WATCH] = { mvcc_op_watch, MVCC_FOR_READERS, MVCC_COST_FIXED, PBFT_SINCE_BULK },
 	[MVCC_OP_MANY] = { op_many, MVCC_FOR_READERS, MVCC_COST_CHARGED, PBFT_SINCE_BULK },
+	[MVCC_OP_LOG] = { mvcc_op_log, MVCC_FOR_READERS, MVCC_COST_PAGE, PBFT_SINCE_LEDGER },
+	[MVCC_OP_SEAL] = { mvcc_op_seal, MVCC_FOR_READERS, MVCC_COST_CHARGED, PBFT_SINCE_LEDGER },
+	[MVCC_OP_ENTRIES] = { mvcc_op_entries, MVCC_FOR_READERS, MVCC_COST_PAGE, PBFT_SINCE_LEDGER },
+	[MVCC_OP_RECEIPT] = { mvcc_op_receipt, MVCC_FOR_READERS, MVCC_COST_CHARGED, PBFT_SINCE_LEDGER },
 };
 
 static int dispatch(struct mvcc *m, struct mvcc_reader *r)

@@ -13,7 +13,7 @@
 #include "apply/service.h"
 #include "lib/membership/roles.h"
 #include "lib/ops/cluster_versions.h"
-#include "lib/ops/mvcc.h"
+#include "lib/ops/mvcc_ledger.h"
 
 extern const struct pbft_service_ops pbft_service_mvcc;
 
@@ -30,6 +30,9 @@ enum mvcc_record {
 	MVCC_RETENTION = 'C',	/* the voters' votes for automatic compaction */
 	MVCC_DEADLINE = 'D',	/* followed by a deadline and the id of a lease that expires then */
 	MVCC_EVENT = 'E',	/* followed by the event's position in the history: see history.c */
+	/* followed by the place of its first entry in the ledger: see ledger.c */
+	MVCC_LINE = MVCC_APPENDED_LINE,
+	MVCC_RUN = MVCC_APPENDED_EVENTS,
 	MVCC_HEAD = 'K',	/* followed by a user's key; describes its newest version */
 	MVCC_LEASE = 'L',	/* followed by the lease id */
 	MVCC_META = 'M',
@@ -39,10 +42,12 @@ enum mvcc_record {
 	MVCC_CENSUS = 'Q',	/* the range whose keys are being counted for a large deletion */
 	/* an unfinished large deletion; except for the oldest, followed by its place in the queue */
 	MVCC_DELETION = 'R',
+	MVCC_TREE = 'S',	/* the head of the ledger's tree */
 	MVCC_TICKS = 'T',
 	/* followed by client id and upload slot; describes a request sent in pieces */
 	MVCC_UPLOAD = 'U',
 	MVCC_VALUE_PIECE = 'V',	/* followed by an event's position and a piece number */
+	MVCC_RECEIPTS = 'W',	/* followed by a client id; the bytes that its receipts take */
 };
 
 /*
@@ -87,6 +92,8 @@ struct mvcc_deletion {
 	struct mvcc_range range;
 	struct pbft_slice from;	/* where the next tick continues */
 	u8 bytes[3][MVCC_BOUND_MAX];	/* the data of @range and @from */
+	u32 author_len;
+	u8 author[MVCC_AUTHOR_MAX];
 };
 
 /* One operation that is being executed. */
@@ -95,6 +102,7 @@ struct mvcc {
 	struct pbft_kv_writer *out;
 	u32 version;		/* the cluster version whose rules apply */
 	u32 key_max;		/* the longest key that this operation can name */
+	bool is_tick;		/* so its events have no client as their author */
 	bool sparse;		/* its opcode has MVCC_SPARSE */
 	struct mvcc_meta meta;
 	bool meta_changed;
@@ -247,11 +255,13 @@ struct mvcc_event {
 	struct pbft_slice key;
 	/* The first MVCC_PIECE bytes of the value, or none if a long key leaves no room for them. */
 	struct pbft_slice piece;
+	struct pbft_slice author;	/* encoded; empty before cluster version 7 */
 	MDB_val record;		/* what this was decoded from */
 };
 
 #define MVCC_METADATA_SIZE	36
-#define MVCC_EVENT_MAX		(MVCC_METADATA_SIZE + 8 + 2 * 12 + 4 + PBFT_MVCC_KEY_MAX + MVCC_PIECE)
+#define MVCC_EVENT_MAX \
+	(MVCC_METADATA_SIZE + 8 + 2 * 12 + 4 + PBFT_MVCC_KEY_MAX + MVCC_PIECE + MVCC_AUTHOR_MAX)
 
 struct mvcc_key *mvcc_event_key(struct mvcc_key *k, struct mvcc_pos pos, bool in_sequence);
 u32 mvcc_inline_bytes(struct pbft_slice key, u32 vlen);
@@ -271,6 +281,8 @@ int mvcc_piece(struct mvcc *m, struct mvcc_pos pos, u32 piece, struct pbft_slice
 int mvcc_find_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_key *k, struct mvcc_event *e);
 /* Given the newest version of a key in *@v, set *@v to the version at history position @at. */
 int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at);
+/* Get the piece at @offset in the value of @v, which must exist. */
+int mvcc_piece_at(struct mvcc *m, const struct mvcc_version *v, u32 offset, struct pbft_slice *out);
 int mvcc_write_value(struct mvcc *m, const struct mvcc_version *v, struct pbft_kv_writer *w);
 int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft_slice value,
 		       int *order);
@@ -295,6 +307,17 @@ u64 mvcc_revision(const struct mvcc *m);
  * *@resume to the revision at which the history continues.
  */
 int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume);
+
+/* ---- authors (log.c) and the ledger (ledger.c, seal.c) ---------------------------------- */
+
+/* Encode the author of the present operation in @buf, which holds MVCC_AUTHOR_MAX bytes. */
+struct pbft_slice mvcc_author(const struct mvcc *m, u8 *buf);
+/* Return the position before which all events have been written. */
+struct mvcc_pos mvcc_complete_until(const struct mvcc *m);
+/* Record that the client has compacted the history to @revision. */
+int mvcc_ledger_compacted(struct mvcc *m, u64 revision);
+/* Erase up to *@budget obsolete records of the ledger, and subtract their number. */
+int mvcc_ledger_purge(struct mvcc *m, u32 *budget);
 
 /* ---- recognizing another history (witness.c) ------------------------------------------- */
 
@@ -413,6 +436,9 @@ static inline struct pbft_slice mvcc_step_past(struct pbft_slice *key, u8 *buf)
 }
 
 /* ---- ranges (range.c) ----------------------------------------------------------------- */
+
+/* Begin a read of the history before @pos, whose result never changes. */
+int mvcc_check_reached(struct mvcc *m, struct mvcc_pos pos);
 
 #define MVCC_VERSION_SIZE	48	/* bytes of an encoded version, without its key and value */
 
@@ -563,7 +589,8 @@ extern const struct mvcc_operation mvcc_operations[MVCC_OPCODES];
 
 mvcc_handler mvcc_op_requests, mvcc_op_upload, mvcc_op_commit, mvcc_op_page, mvcc_op_value,
 	     mvcc_op_events, mvcc_op_compact, mvcc_op_grant, mvcc_op_renew, mvcc_op_revoke,
-	     mvcc_op_lease, mvcc_op_leases, mvcc_op_status, mvcc_op_values, mvcc_op_watch;
+	     mvcc_op_lease, mvcc_op_leases, mvcc_op_status, mvcc_op_values, mvcc_op_watch,
+	     mvcc_op_log, mvcc_op_seal, mvcc_op_entries, mvcc_op_receipt;
 
 int mvcc_execute(const struct pbft_service_ops *s, struct pbft_op *op);
 /* Execute an operation of the plain key-value store (kv.c). Return 0 or -errno. */

@@ -167,7 +167,7 @@ int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
  * unordered read, this replica may merely lag behind others that can answer. So return MVCC_ORDER,
  * which makes us send no result instead of an error.
  */
-static int check_reached(struct mvcc *m, struct mvcc_pos pos)
+int mvcc_check_reached(struct mvcc *m, struct mvcc_pos pos)
 {
 	m->op->immutable = true;
 	if (!mvcc_before((struct mvcc_pos){ m->revision + 1, 0 }, pos))
@@ -189,7 +189,7 @@ int mvcc_op_page(struct mvcc *m, struct mvcc_reader *r)
 	m->sparse |= q.flags & MVCC_SPLIT;
 	if (q.at.rev < m->meta.released)
 		return PBFT_MVCC_COMPACTED;
-	return mvcc_check_range(m, PBFT_ACCESS_READ, &q.range) ?: check_reached(m, q.at) ?:
+	return mvcc_check_range(m, PBFT_ACCESS_READ, &q.range) ?: mvcc_check_reached(m, q.at) ?:
 	       mvcc_check_truncation(m, &q.range) ?: mvcc_write_page(m, &q, 0);
 }
 
@@ -209,7 +209,7 @@ int mvcc_op_value(struct mvcc *m, struct mvcc_reader *r)
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
-	ret = check_reached(m, (struct mvcc_pos){ pos.rev, 1 }) ?:
+	ret = mvcc_check_reached(m, (struct mvcc_pos){ pos.rev, 1 }) ?:
 	      (m->op->role ? readable_event(m, pos, &e) : 0) ?: mvcc_piece(m, pos, number, &piece);
 	if (!ret)
 		mvcc_put_bytes(m->out, piece.data, piece.len);
@@ -250,7 +250,7 @@ int mvcc_op_values(struct mvcc *m, struct mvcc_reader *r)
 	for (; !ret && r->left; offset = 0) {
 		const struct mvcc_pos pos = mvcc_get_pos(r);
 
-		ret = check_reached(m, (struct mvcc_pos){ pos.rev, 1 }) ?:
+		ret = mvcc_check_reached(m, (struct mvcc_pos){ pos.rev, 1 }) ?:
 		      write_part(m, pos, offset, start + len);
 	}
 	if (ret)

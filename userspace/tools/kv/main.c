@@ -60,6 +60,9 @@ static const struct command commands[] = {
 	{ "leader", 1, 1, cmd_leader, "NAME", "mvcc: print the leader's VALUE", "", true },
 	{ "revision", 0, 0, cmd_revision, "", "mvcc: print the current revision", "", true },
 	{ "compact", 1, 1, cmd_compact, "REVISION", "mvcc: discard older history", "", true },
+	{ "log", 0, 1, cmd_log, "[DIR]",
+	  "mvcc: print who has changed what, or update the archive DIR", "R", true },
+	{ "receipt", 1, 1, cmd_receipt, "KEY", "mvcc: print a proof of the value for an outsider", "", true },
 };
 
 static void print_commands(void)
@@ -89,7 +92,7 @@ LOGIN_HELP
 "      --file FILE      put: take the value from FILE, or from standard input for -\n"
 "      --lease ID       put: delete the key when this lease ends\n"
 "      --prefix         get, del, range, watch: all keys that begin with KEY\n"
-"      --rev REVISION   get, range: read at this revision; watch: start at it\n"
+"      --rev REVISION   get, range: read at this revision; watch, log: start at it\n"
 "      --count N        watch, follow: exit after N lines\n"
 "      --ttl TIME       lock, elect: how long the lock outlives a crash; default 10\n"
 "      --wait TIME      lock, elect: give up if the lock is not free within TIME\n"
@@ -294,16 +297,18 @@ static const struct command *read_command(struct command_line *cl, int argc, cha
 	return cmd;
 }
 
-static bool prints_data(const struct command *cmd, char **args)
+static bool prints_data(const struct command *cmd, int n_args, char **args)
 {
 	static typeof(cmd->run) const printing[] = {
 		cmd_get, cmd_list, cmd_dump, cmd_call, cmd_follow, cmd_range, cmd_watch, cmd_txn,
-		cmd_leader,
+		cmd_leader, cmd_receipt,
 	};
 
 	for (u32 i = 0; i < ARRAY_SIZE(printing); i++)
 		if (cmd->run == printing[i])
 			return true;
+	if (cmd->run == cmd_log)
+		return !n_args;
 	return cmd->run == cmd_lease && !strcmp(args[0], "show");
 }
 
@@ -339,7 +344,7 @@ static int run(int argc, char **argv)
 
 	if (!check_usage(cmd, &t, &cl) || (unregistered && !goes_with_open(cmd, &t, &cl)))
 		return EXIT_USAGE;
-	if (prints_data(cmd, cl.args) && !protect_output(OUTPUT_DATA))
+	if (prints_data(cmd, cl.n_args, cl.args) && !protect_output(OUTPUT_DATA))
 		return EXIT_OUTPUT;
 	if (open_client(&t, cmd, unregistered))
 		ret = cmd->run(&t, cl.n_args, cl.args);

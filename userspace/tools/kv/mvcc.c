@@ -14,12 +14,11 @@ const char *mvcc_error_text(struct tool *t, int err)
 	return err == -ETIMEDOUT ? pbft_client_explain(t->client, err) : pbft_mvcc_explain(t->mvcc, err);
 }
 
-int mvcc_exit_status(struct tool *t, int err)
+int mvcc_status_of(int err)
 {
-	if (!err)
-		return EXIT_DONE;
-	report_error("%s", mvcc_error_text(t, err));
 	switch (err) {
+	case 0:
+		return EXIT_DONE;
 	case -EBUSY:
 	case PBFT_MVCC_KEY_NOT_FOUND:
 	case PBFT_MVCC_COMPACTED:
@@ -34,6 +33,13 @@ int mvcc_exit_status(struct tool *t, int err)
 	default:
 		return err > 0 ? EXIT_USAGE : EXIT_CLUSTER;
 	}
+}
+
+int mvcc_exit_status(struct tool *t, int err)
+{
+	if (err)
+		report_error("%s", mvcc_error_text(t, err));
+	return mvcc_status_of(err);
 }
 
 int mvcc_request(struct tool *t, const struct pbft_mvcc_request *rq, struct pbft_mvcc_response **res)

@@ -8,6 +8,7 @@
 #include "tool.h"
 
 const char *mvcc_error_text(struct tool *t, int err);
+int mvcc_status_of(int err);
 /* Report @err unless it is 0, and return the matching exit status. */
 int mvcc_exit_status(struct tool *t, int err);
 /* Run one request, and report its failure. The caller frees *@res; @res may be NULL. */

@@ -146,5 +146,7 @@ int cmd_lease(struct tool *t, int argc, char **argv);
 int cmd_lock(struct tool *t, int argc, char **argv);
 int cmd_elect(struct tool *t, int argc, char **argv);
 int cmd_leader(struct tool *t, int argc, char **argv);
+int cmd_log(struct tool *t, int argc, char **argv);
+int cmd_receipt(struct tool *t, int argc, char **argv);
 
 #endif /* PBFT_TOOLS_KV_TOOL_H */

@@ -12,8 +12,9 @@ static const struct group {
 	{ "Set it up, and change it", {
 		&cmd_card, &cmd_init, &cmd_check, &cmd_join, &cmd_begin, &cmd_invite, &cmd_apply,
 	} },
+	{ "Make backups, and check proofs", { &cmd_snapshot, &cmd_verify } },
 	{ "Look after a replica, on its machine", {
-		&cmd_snapshot, &cmd_top, &cmd_show, &cmd_wait, &cmd_step_down, &cmd_compact, &cmd_recover,
+		&cmd_top, &cmd_show, &cmd_wait, &cmd_step_down, &cmd_compact, &cmd_recover,
 	} },
 	{ "Make a change that several administrators sign", { &cmd_change, &cmd_sign, &cmd_submit } },
 	{ "Examine a replica in depth", { &cmd_monitor, &cmd_trace, &cmd_journal } },
@@ -45,7 +46,7 @@ static const struct habit {
 	{ "move-leader", NULL, "use \"pbftctl step-down\" on the primary's machine" },
 	{ "user auth", NULL, "each client has a key: use \"pbftctl invite NAME --client --role ROLE\"" },
 	{ "role roles", NULL, "use \"pbftctl apply allow ROLE read|write PREFIX\"; \"pbftctl members\" shows the roles" },
-	{ "backup save", NULL, "use \"pbftctl snapshot save NAME FILE\" on a replica's machine" },
+	{ "backup save", NULL, "use \"pbftctl snapshot save FILE\"" },
 	{ "restore", NULL, "use \"pbftctl init MACHINE... --from SNAPSHOT\"" },
 	{ "make-mirror", NULL, "\"pbft-kv dump\" and \"pbft-kv load\" copy keys" },
 	{ "start stop restart", NULL, "use systemctl on the replica's machine, with the unit pbft@r" },

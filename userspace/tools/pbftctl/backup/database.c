@@ -209,3 +209,14 @@ int lacks_members(struct database *db, bool *lacks)
 	pbft_store_close(st);
 	return rc;
 }
+
+const char *find_cluster_file(struct database *db)
+{
+	struct pbft_path *path = &db->cluster_file;
+	char err[512];
+
+	*path = pbft_path_in(db->dir, PBFT_MEMBERS_DIR "/cluster.conf");
+	if (access(path->s, F_OK))
+		*path = pbft_path_in(db->dir, PBFT_USED_CLUSTER_FILE);
+	return access(path->s, F_OK) ? pbft_find_cluster(NULL, "", err, sizeof(err)) : path->s;
+}

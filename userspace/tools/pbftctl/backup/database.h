@@ -37,6 +37,9 @@ int open_confirmed(struct database *db, u64 deadline, struct pbft_store **st,
  */
 int lacks_members(struct database *db, bool *lacks);
 
+/* Return the cluster file with which the daemon runs, or else the usual one, or NULL. */
+const char *find_cluster_file(struct database *db);
+
 /* ---- stopped.c ------------------------------------------------------------------------- */
 
 /* Does the journal have requests that @st lacks? Fail if a crash has left that unknown. */
@@ -45,10 +48,47 @@ int read_journal(struct database *db, struct pbft_store *st, bool *ahead);
 int rescue_replica(struct database *db, struct pbft_snap_output *out, struct pbft_replay *r,
 		   struct pbft_rescue *rescue);
 
+/* ---- save.c and download.c ------------------------------------------------------------- */
+
+#define SNAPSHOT_TIMEOUT	(60 * NSEC_PER_SEC)
+
+int run_save(const struct command *cmd, int argc, char **argv);
+/* Save the cluster's state to @out, as the client @l. */
+int download_snapshot(const struct command *cmd, struct login *l, struct pbft_snap_output *out,
+		      u64 deadline);
+/* Append the voters' @note and their @chain to the snapshot in @fd, and to @info. */
+int append_proof(const struct command *cmd, int fd, struct pbft_snap_info *info, struct span note,
+		 struct span chain);
+
+/* ---- verify_archive.c ------------------------------------------------------------------ */
+
+int verify_archive(const struct command *cmd, const char *dir, const struct pbft_trust *trust);
+
 /* ---- snapshot.c ------------------------------------------------------------------------ */
 
 /* Open a snapshot file for reading; "-" is the standard input. */
 int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_file *f);
+
+/* What the cluster has confirmed. It never confirms the time of saving. */
+enum confirmed {
+	CONFIRMED_NOTHING,
+	CONFIRMED_STATE,
+	CONFIRMED_EPOCH,	/* the state, and the epoch in the header */
+};
+
+/* What is known about a snapshot, besides what it says itself. */
+struct evidence {
+	enum confirmed confirmed;
+	bool stable;			/* the saved replica has reported that a quorum agrees */
+	struct pbft_signers signers;	/* the set is empty if no signature has been checked */
+	const struct pbft_rescue *rescue;
+};
+
+void print_info(FILE *f, const struct pbft_snap_info *info, const struct evidence *known);
+/* Read the whole file, and recompute its digest. */
+int verify_snapshot(const struct command *cmd, const char *path, struct pbft_snap_info *info);
+int check_signatures(const struct command *cmd, const struct pbft_snap_info *info,
+		     struct pbft_trust trust, struct evidence *known);
 
 /* What the operator accepts of a database of etcd. */
 struct import_options {

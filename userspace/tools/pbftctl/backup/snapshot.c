@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl snapshot save, verify and restore. */
+/* pbftctl snapshot, with its actions verify and restore. */
 #include <fcntl.h>
 #include <inttypes.h>
 #include <pbft/client.h>
 #include <signal.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "database.h"
@@ -12,11 +11,6 @@
 #include "lib/cli/suggest.h"
 #include "lib/util/hex.h"
 #include "snapshot/attest.h"
-#include "store/files/reader_guard.h"
-#include "store/offline.h"
-
-#define TIMEOUT	(60 * NSEC_PER_SEC)
-#define NICE	10	/* added to our nice value, so that a running replica has priority */
 
 int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_file *f)
 {
@@ -95,16 +89,9 @@ static struct json_object *info_json(const struct pbft_snap_info *info)
 	return o;
 }
 
-/* What the cluster has confirmed. It never confirms the time of saving. */
-enum confirmed {
-	CONFIRMED_NOTHING,
-	CONFIRMED_STATE,
-	CONFIRMED_EPOCH,	/* the state, and the epoch in the header */
-};
-
-static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirmed confirmed,
-		       bool stable, const struct pbft_rescue *rescue)
+void print_info(FILE *f, const struct pbft_snap_info *info, const struct evidence *known)
 {
+	const enum confirmed confirmed = known->confirmed;
 	static const char doubt[] = " (unconfirmed)";
 	char id[2 * PBFT_DIGEST_LEN + 1], root[2 * PBFT_DIGEST_LEN + 1];
 
@@ -114,8 +101,10 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirme
 		struct json_object *o = info_json(info), *list;
 
 		put_bool(o, "attested", confirmed);
-		if (stable)
+		if (known->stable)
 			put_bool(o, "stable", true);
+		if (known->signers.set)
+			put_signers(o, &known->signers);
 		if (confirmed) {
 			list = json_object_new_array();
 			put_json(o, "unconfirmed", list);
@@ -123,8 +112,8 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirme
 				json_object_array_add(list, json_object_new_string("epoch"));
 			json_object_array_add(list, json_object_new_string("saved"));
 		}
-		if (rescue)
-			put_json(o, "rescue", pbft_rescue_json(rescue));
+		if (known->rescue)
+			put_json(o, "rescue", pbft_rescue_json(known->rescue));
 		/* Print to @f, because the standard output may carry the snapshot itself. */
 		fprint_json(f, o);
 		return;
@@ -138,127 +127,12 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirme
 	fprintf(f, "time     %s\n", info->head.time ? timestamp_text(info->head.time).s : "none");
 	fprintf(f, "saved    %s%s\ndigest   %s\n", timestamp_text(info->saved).s,
 		confirmed ? doubt : "", root);
+	if (known->signers.set)
+		print_signers(f, &known->signers);
 	if (confirmed)
 		fprintf(f, "A correct replica confirms this snapshot, except for what is marked.\n");
-	if (rescue)
-		pbft_rescue_print(f, rescue);
-}
-
-/* ---- save ------------------------------------------------------------------------------ */
-
-static void print_saved(const struct pbft_snap_output *out, const struct pbft_snap_info *info,
-			bool stable, const struct pbft_rescue *rescue)
-{
-	print_info(out->file.path ? stdout : stderr, info, CONFIRMED_NOTHING, stable, rescue);
-	if (!stable && !(wants_json && !out->file.path))
-		print_warning("the state matches this replica's own digests, but it is not known whether a quorum has confirmed it; only a running replica of a working cluster can tell");
-}
-
-static int write_snapshot(struct database *db, struct pbft_store *st, bool checkpoint,
-			  const struct pbft_snapshot *confirmed, struct pbft_snap_output *out)
-{
-	struct pbft_snap_info info;
-	char err[PBFT_ERR_MAX];
-	int rc;
-
-	if (checkpoint && !st->n_snapshots)
-		return failed(db->cmd, "%s: the database has no checkpoint: stop the replica, and save its last state",
-			      db->dir);
-	rc = pbft_reader_guard_begin(db->dir);
-	if (rc)
-		return failed(db->cmd, "cannot start a process: %s", strerror(-rc));
-	progress_begin("saving");
-	rc = pbft_snap_save(st, confirmed ?: checkpoint ? st->snapshots[st->n_snapshots - 1] : NULL,
-			    &out->to, &info, err) ?: pbft_snap_output_commit(out, err);
-	pbft_reader_guard_end();
-	if (rc)
-		return failed(db->cmd, "%s", err);
-	print_saved(out, &info, confirmed, NULL);
-	return 0;
-}
-
-static int save_with_journal(struct database *db, struct pbft_snap_output *out)
-{
-	struct pbft_replay r = { 0 };
-	struct pbft_rescue rescue;
-	const int rc = rescue_replica(db, out, &r, &rescue);
-
-	if (!rc)
-		print_saved(out, &rescue.info, false, &rescue);
-	pbft_replay_close(&r);
-	return rc;
-}
-
-static int save(struct database *db, struct pbft_snap_output *out, bool last, u64 deadline)
-{
-	const struct pbft_snapshot *confirmed = NULL;
-	struct pbft_store *st;
-	bool running, early, ahead = false;
-	int rc;
-
-	progress_begin("waiting for a checkpoint");
-	do {
-		rc = lacks_members(db, &early);
-		running = !last && pbft_store_in_use(db->dir);
-		rc = rc ?: running ? await_checkpoint(db, deadline) : 0;
-	} while (!rc && early && running);
-	progress_end();
-	if (rc == EXIT_TIMEOUT)
-		failed(db->cmd, "%s: timeout; the replica reaches no new checkpoint. If the cluster has lost its quorum for good, stop all replicas, and give their files to pbft-convert --rescue. Otherwise save another replica, or use --last-checkpoint",
-		       db->dir);
-	running = pbft_store_in_use(db->dir);
-	rc = rc ?: running ? open_confirmed(db, last ? 0 : deadline, &st, &confirmed) :
-			     open_database(db, last, &st);
-	if (rc)
-		return rc;
-	rc = running || last ? 0 : read_journal(db, st, &ahead);
-	if (rc || ahead) {
-		pbft_store_close(st);
-		return rc ?: save_with_journal(db, out);
-	}
-	if (early)
-		print_warning("the cluster's membership is not in the replicated state yet, so the snapshot does not list its clients");
-	if (running)
-		setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICE);
-	rc = write_snapshot(db, st, running || last, confirmed, out);
-	pbft_store_close(st);
-	return rc;
-}
-
-static int run_save(const struct command *cmd, int argc, char **argv)
-{
-	const char *pos[2] = { 0 }, *dir = NULL;
-	u64 deadline = now_ns() + TIMEOUT;
-	bool last = false;
-	const struct opt opts[] = {
-		{ .name = "db", .value = &dir },
-		{ .name = "last-checkpoint", .flag = &last },
-		TIMEOUT_OPTION(&deadline),
-	};
-	struct pbft_snap_output out;
-	char err[PBFT_ERR_MAX];
-	struct database db;
-	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), pos, 1, 2);
-
-	if (!rc && !pos[1])
-		return usage_error(cmd, "this command runs on a replica's machine, and takes that replica's name before the file: run \"pbftctl snapshot save r FILE\" there, or \"ssh MACHINE pbftctl snapshot save r - >FILE\"");
-	rc = rc ?: find_database(&db, cmd, pos[0], dir);
-	if (rc)
-		return rc;
-	signal(SIGPIPE, SIG_IGN);
-	signal(SIGXFSZ, SIG_IGN);
-	if (!strcmp(pos[1], "-") && !protect_output(OUTPUT_DATA))
-		return EXIT_FAILED;
-	rc = pbft_snap_output_open(&out, pos[1], err);
-	out.to.progress = progress_record;
-	if (rc)
-		rc = failed(cmd, "%s", err);
-	else if (isatty(out.file.fd))
-		rc = usage_error(cmd, "a snapshot is binary, and is not written to a terminal");
-	else
-		rc = save(&db, &out, last, deadline);
-	pbft_snap_output_close(&out);
-	return rc;
+	if (known->rescue)
+		pbft_rescue_print(f, known->rescue);
 }
 
 /* ---- verify ---------------------------------------------------------------------------- */
@@ -290,13 +164,38 @@ static int ask_cluster(const struct command *cmd, struct pbft_client *client,
 static int check_epoch(const struct command *cmd, const struct pbft_cluster *c,
 		       const struct pbft_snap_info *info, enum confirmed *confirmed)
 {
-	const u32 epoch = pbft_snap_state_epoch(info) ?: c->n_admins ? 0 : c->cfg.epoch;
+	const bool is_fixed = c && !c->n_admins;
+	const u32 epoch = pbft_snap_state_epoch(info) ?: is_fixed ? c->cfg.epoch : 0;
 
 	*confirmed = epoch && epoch == info->epoch ? CONFIRMED_EPOCH : CONFIRMED_STATE;
-	if (info->epoch == epoch || (info->epoch > epoch && c->n_admins))
+	if (info->epoch == epoch || (info->epoch > epoch && !is_fixed))
 		return 0;
 	return failed(cmd, "the snapshot's header is forged or wrong: it has epoch %u, and the state is of epoch %u",
 		      info->epoch, epoch);
+}
+
+int check_signatures(const struct command *cmd, const struct pbft_snap_info *info,
+		     struct pbft_trust trust, struct evidence *known)
+{
+	char err[PBFT_ERR_MAX];
+
+	if (pbft_snap_confirm(info, &trust, &known->signers, err))
+		return failed(cmd, "%s", err);
+	return check_epoch(cmd, NULL, info, &known->confirmed);
+}
+
+int verify_snapshot(const struct command *cmd, const char *path, struct pbft_snap_info *info)
+{
+	struct pbft_snap_file f;
+	char err[PBFT_ERR_MAX];
+	int rc = open_snapshot(cmd, path, &f);
+
+	if (rc)
+		return rc;
+	progress_begin("verifying");
+	rc = pbft_snap_verify(&f, info, err) ? failed(cmd, "%s", err) : 0;
+	close(f.fd);
+	return rc;
 }
 
 static int attest(const struct command *cmd, const struct pbft_cluster *c, const char *key_path,
@@ -319,52 +218,52 @@ static int attest(const struct command *cmd, const struct pbft_cluster *c, const
 	return rc;
 }
 
-static void warn_of_unchecked(const struct pbft_snap_file *f)
+static const char *usual_cluster_file(void)
 {
 	char err[512];
 
-	if (f->import)
+	return pbft_find_cluster(NULL, "", err, sizeof(err));
+}
+
+static void warn_of_unchecked(const struct pbft_snap_info *info)
+{
+	if (info->etcd.revision)
 		print_warning("the file is readable, but it is not checked that its contents are those of your etcd, which no replica can confirm");
 	else
 		report_error("warning: the file is intact, but unconfirmed: no replica was asked, so it may be forged or of another cluster; add \"-c %s\" to have the cluster confirm it",
-			     pbft_find_cluster(NULL, "", err, sizeof(err)) ?: "CLUSTERFILE");
+			     usual_cluster_file() ?: "CLUSTERFILE");
 }
 
 static int run_verify(const struct command *cmd, int argc, char **argv)
 {
 	const char *path = NULL, *cluster = NULL, *key = NULL;
 	const u64 began = now_ns();
-	u64 deadline = began + TIMEOUT;
+	u64 deadline = began + SNAPSHOT_TIMEOUT;
 	const struct opt opts[] = {
 		{ .name = "cluster", .letter = 'c', .value = &cluster },
 		{ .name = "key", .letter = 'k', .value = &key },
 		TIMEOUT_OPTION(&deadline),
 	};
 	struct pbft_snap_info info = { 0 };
-	enum confirmed confirmed = CONFIRMED_NOTHING;
+	struct evidence known = {};
 	struct pbft_cluster c = { 0 };
-	struct pbft_snap_file f;
-	char err[PBFT_ERR_MAX];
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1);
+	const bool asks = cluster || key;
 
-	if (!rc && (cluster || key))
-		rc = find_cluster(cmd, &c, cluster);
-	rc = rc ?: open_snapshot(cmd, path, &f);
-	if (!rc) {
-		progress_begin("verifying");
-		rc = pbft_snap_verify(&f, &info, err) ? failed(cmd, "%s", err) : 0;
-		close(f.fd);
-	}
-	if (!rc && (cluster || key) && f.import)
+	rc = rc ?: (asks ? find_cluster(cmd, &c, cluster) : 0) ?: verify_snapshot(cmd, path, &info);
+	if (!rc && asks && info.etcd.revision)
 		rc = failed(cmd, "no cluster can confirm a snapshot of etcd: leave out -c and -k");
-	if (!rc && (cluster || key))
+	if (!rc && info.proof.len && (asks || usual_cluster_file()))
+		rc = (asks ? 0 : find_cluster(cmd, &c, NULL)) ?:
+		     check_signatures(cmd, &info, pbft_snap_trust(&c, &info), &known);
+	else if (!rc && asks)
 		rc = attest(cmd, &c, key, &info, deadline - began) ?:
-		     check_epoch(cmd, &c, &info, &confirmed);
+		     check_epoch(cmd, &c, &info, &known.confirmed);
 	if (!rc)
-		print_info(stdout, &info, confirmed, false, NULL);
+		print_info(stdout, &info, &known);
 	/* In JSON, the field "attested" says this. */
-	if (!rc && !confirmed && !wants_json && !fflush(stdout))
-		warn_of_unchecked(&f);
+	if (!rc && !known.confirmed && !wants_json && !fflush(stdout))
+		warn_of_unchecked(&info);
 	pbft_snap_info_free(&info);
 	pbft_cluster_free(&c);
 	return rc;
@@ -401,6 +300,7 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 		{ .name = "new-client", .values = &clients },
 		{ .name = "after-revision", .number = &o.revision,
 		  .range = NUMBER(1, PBFT_ORIGIN_REVISION_MAX) },
+		{ .name = "unconfirmed", .flag = &o.unconfirmed },
 		IMPORT_OPTIONS(&accepted),
 	};
 	struct pbft_snap_info info = { 0 };
@@ -417,13 +317,15 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 		rc = failed(cmd, "the cluster file " PBFT_LACKS_ENCRYPT);
 	rc = rc ?: parse_clients(cmd, &c, &clients, ids) ?: open_snapshot(cmd, path, &f);
 	if (!rc) {
+		o.time = pbft_cluster_is_founding(&c) ? c.restored.time : 0;
+		o.revision = o.revision ?: o.time ? c.restored.revision : 0;
 		demand_decisions(&f, &accepted);
 		progress_begin("restoring");
 		rc = pbft_snap_restore(&f, &o, &info, err) ? failed(cmd, "%s", err) : 0;
 		close(f.fd);
 	}
 	if (!rc)
-		print_info(stdout, &info, CONFIRMED_NOTHING, false, NULL);
+		print_info(stdout, &info, &(struct evidence){});
 	if (!rc && !wants_json)
 		printf("Restored to %s. Start each replica once with --genesis and a new journal.\n",
 		       o.dir);
@@ -435,26 +337,29 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 static const struct command actions[] = {
 	{
 		.name = "snapshot save",
-		.args = "NAME FILE [--db DIR] [--last-checkpoint] [--timeout SECONDS]",
-		.summary = "Write a replica's state to FILE; - is the standard output.",
+		.args = "FILE [-c FILE] [-k FILE] [--timeout SECONDS] | NAME FILE [--db DIR] [--last-checkpoint] [--stopped] [--timeout SECONDS]",
+		.summary = "Write the state to FILE, signed by a quorum; - is the standard output.",
 		.help =
-		"For a running replica, saves the next checkpoint, which includes everything\n"
-		"executed so far. For a stopped replica, saves all that its database and its\n"
-		"journal have. Warns if no quorum has confirmed the saved state in time.\n"
-		"One stopped replica may lack acknowledged writes; pbft-convert --rescue combines\n"
-		"the files of several.\n"
-		"  --db DIR           the database, if NAME is an instance and not a systemd service\n"
-		"  --last-checkpoint  save the last checkpoint instead, without waiting\n"
-		"  --timeout SECONDS  exit with status 3 if the checkpoint is not reached\n"
-		"                     within this time; default 60\n",
+		"Without NAME it runs anywhere, as a client that may read all keys. The file has\n"
+		"every write that was acknowledged before, although replicas are down or lie.\n"
+		"  -c, --cluster FILE  the cluster file\n"
+		"  -k, --key FILE      the private key of the client\n"
+		"  --timeout SECONDS   exit with status 3 if no transfer has begun within this\n"
+		"                      time, or no quorum has signed; default 60\n"
+		"With NAME it runs on that replica's machine, and saves its next checkpoint.\n"
+		"  --db DIR            the database, if NAME is an instance and not a systemd service\n"
+		"  --last-checkpoint   save the last checkpoint instead, without waiting\n"
+		"  --stopped           save a replica that does not run, with all that its database\n"
+		"                      and its journal have. The file is unsigned, and may lack\n"
+		"                      acknowledged writes; pbft-convert --rescue combines several.\n",
 		.run = run_save,
 	}, {
 		.name = "snapshot verify",
 		.args = "FILE [-c CLUSTERFILE] [-k FILE] [--timeout SECONDS]",
 		.summary = "Recompute a snapshot's digest, and describe it.",
 		.help =
-		"With -c or -k, also ask the cluster whether a correct replica confirms it.\n"
-		"Without them a forged file passes too, whatever PBFT_CLUSTER and PBFT_KEY say.\n"
+		"The signatures are checked if there is a cluster file. A file without any may be\n"
+		"forged; with -c or -k, the cluster is asked whether a correct replica confirms it.\n"
 		"  -c, --cluster FILE  the cluster file of the cluster that the snapshot came\n"
 		"                      from\n"
 		"  -k, --key FILE      the private key of a client\n"
@@ -463,7 +368,7 @@ static const struct command actions[] = {
 		.run = run_verify,
 	}, {
 		.name = "snapshot restore",
-		.args = "FILE [-c CLUSTERFILE] --db DIR [--new-client CLIENT]... [--after-revision N] " IMPORT_ARGS,
+		.args = "FILE [-c CLUSTERFILE] --db DIR [--new-client CLIENT]... [--after-revision N] [--unconfirmed] " IMPORT_ARGS,
 		.summary = "Create the database of a replica of a new cluster.",
 		.help =
 		"Restore every replica from the same snapshot, with the same options.\n"
@@ -472,6 +377,7 @@ static const struct command actions[] = {
 		"  --db DIR             a new or empty directory\n"
 		"  --new-client CLIENT  serve this client although the saved cluster did not\n"
 		"  --after-revision N   begin above revision N, whatever the clocks say\n"
+		"  --unconfirmed        restore a file that no quorum of the old cluster has signed\n"
 		"  --without-auth       import an etcd although its authentication is lost\n"
 		"  --ignore-alarm       import an etcd although it has the alarm CORRUPT\n",
 		.run = run_restore,
@@ -500,9 +406,11 @@ const struct command cmd_snapshot = {
 	.args = "save|verify|restore ...",
 	.summary = "Back up the state of any service, and restore it.",
 	.help =
-	"  save NAME FILE                         write a replica's state to FILE\n"
+	"  save FILE                              write the cluster's state to FILE\n"
+	"  save NAME FILE                         the same, on a replica's machine\n"
 	"  verify FILE [-c CLUSTERFILE -k FILE]   check FILE, and describe it\n"
 	"  restore FILE -c CLUSTERFILE --db DIR   prepare a replica of a new cluster\n"
+	"A restore needs --unconfirmed for a file that no quorum has signed.\n"
 	"Run `pbftctl snapshot ACTION --help` for the options of each action.\n",
 	.run = run,
 };

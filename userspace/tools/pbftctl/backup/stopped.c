@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "database.h"
-#include "lib/util/default_paths.h"
 #include "store/offline.h"
 
 #define BY_HAND	"pbft-convert -c CLUSTERFILE --rescue FILE"
@@ -18,16 +17,6 @@ static bool find_journal(const struct database *db, struct pbft_path *path)
 	if (faccessat(AT_FDCWD, path->s, F_OK, AT_SYMLINK_NOFOLLOW))
 		return pbft_journal_beside(db->dir, path->s);
 	return true;
-}
-
-static const char *find_cluster_file(const struct database *db, struct pbft_path *path)
-{
-	char err[512];
-
-	*path = pbft_path_in(db->dir, PBFT_MEMBERS_DIR "/cluster.conf");
-	if (access(path->s, F_OK))
-		*path = pbft_path_in(db->dir, PBFT_USED_CLUSTER_FILE);
-	return access(path->s, F_OK) ? pbft_find_cluster(NULL, "", err, sizeof(err)) : path->s;
 }
 
 int read_journal(struct database *db, struct pbft_store *st, bool *ahead)
@@ -48,7 +37,7 @@ int rescue_replica(struct database *db, struct pbft_snap_output *out, struct pbf
 {
 	const char *const paths[] = { db->dir, db->journal.s };
 	const struct pbft_replay_opts opts = {
-		.cluster_file = find_cluster_file(db, &db->cluster_file),
+		.cluster_file = find_cluster_file(db),
 		.map_size = PBFT_STORE_MAP_DEFAULT, .rescue = true,
 	};
 

@@ -6,6 +6,7 @@
 #include "lib/cli/connect.h"
 #include "lib/config/cluster.h"
 #include "lib/crypto/crypto.h"
+#include "lib/ledger/chain.h"
 #include "lib/netlink/netlink.h"
 #include "lib/status/json.h"
 
@@ -32,7 +33,7 @@ extern const struct command cmd_check, cmd_cluster, cmd_del, cmd_doctor, cmd_dow
 	cmd_setconf, cmd_show, cmd_showconf, cmd_syncconf, cmd_top, cmd_trace, cmd_up, cmd_wait;
 extern const struct command cmd_apply, cmd_change, cmd_found, cmd_members, cmd_sign, cmd_submit;
 extern const struct command cmd_begin, cmd_card, cmd_init, cmd_invite, cmd_join;
-extern const struct command cmd_compact, cmd_snapshot, cmd_step_down;
+extern const struct command cmd_compact, cmd_snapshot, cmd_step_down, cmd_verify;
 
 /* Flush the output, and return the exit status: @rc, or EXIT_FAILED if output was lost. */
 int finish(const struct command *cmd, int rc);
@@ -149,12 +150,15 @@ int find_client(const struct command *cmd, const struct pbft_cluster *c, const c
 /* Load the cluster file that the daemon of @instance keeps. Without one, @c is empty. */
 void load_client_names(struct pbft_cluster *c, const char *instance);
 
-/* ---- ledger_json.c -------------------------------------------------------- */
+/* ---- ledger_output.c ------------------------------------------------------ */
 
 /* A digest that is zero becomes an empty string. */
 void put_digest(struct json_object *o, const char *key, const struct pbft_digest *d);
 /* Add the object "restored", if the cluster has begun with a snapshot. */
 void put_restored(struct json_object *o, const struct pbft_restored *r);
+/* Say who has signed a proof, and in which cluster. */
+void print_signers(FILE *f, const struct pbft_signers *s);
+void put_signers(struct json_object *o, const struct pbft_signers *s);
 
 /* ---- activity.c: daemons that run no replica ------------------------------ */
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "join.h"
-#include "libpbft/ledger/rosters.h"
+#include "libpbft/ledger/priv.h"
 #include "tools/pbftctl/common/daemons.h"
 #include "tools/pbftctl/config/directory.h"
 #include "tools/pbftctl/config/owner.h"
@@ -134,12 +134,14 @@ static int check_chain(const struct joiner *n, struct admin_session *s, u64 dead
 {
 	const struct pbft_trust trust = { n->j->fingerprint, &n->file };
 	char why[PBFT_PROOF_WHY_MAX] = "out of memory";
-	struct pbft_rosters r = {};
-	int rc = pbft_rosters_fetch(&r, admin_client(s), &trust, deadline, why);
+	struct ledger l = LEDGER(admin_client(s), max_t(s64, deadline - now_ns(), 1), why);
+	struct pbft_chain chain = {};
+	int rc = ledger_fetch_chain(&l) ?: pbft_chain_read(&chain, l.chain.text, &trust, why);
 
-	if (!rc && (n->file.cfg.epoch < r.chain.first_epoch || n->file.cfg.epoch > r.chain.last_epoch))
+	if (!rc && (n->file.cfg.epoch < chain.first_epoch || n->file.cfg.epoch > chain.last_epoch))
 		rc = pbft_invalid(why, "it has no roster of epoch %u", n->file.cfg.epoch);
-	pbft_rosters_free(&r);
+	pbft_chain_free(&chain);
+	ledger_end(&l, rc);
 	if (rc == -EBADMSG)
 		return failed(n->o.cmd, "no chain of rosters leads from the fingerprint to the voters in %s, so do not use that file: %s",
 			      n->path, why);

@@ -10,21 +10,11 @@
 #define OLD_FILE	DEFAULT_DIRECTORY ".old/cluster.conf"
 #define FILES		3
 
-/* Does @c belong to a cluster that was itself restored from the saved one? */
-static bool descends(const struct pbft_cluster *c, const struct pbft_snap_info *info)
-{
-	const struct pbft_digest fingerprint = pbft_snap_fingerprint(info);
-
-	return pbft_digest_is_set(&fingerprint) && pbft_digest_eq(&c->restored.from, &fingerprint);
-}
-
 static int confirm(const struct saved *s, const struct pbft_cluster *c, char *err)
 {
-	struct pbft_trust trust = { .file = c };
+	const struct pbft_trust trust = pbft_snap_trust(c, &s->info);
 	struct pbft_signers signers;
 
-	if (descends(c, &s->info) && c->restored.confirmed)
-		trust = (struct pbft_trust){ .fingerprint = c->restored.from };
 	return pbft_snap_confirm(&s->info, &trust, &signers, err);
 }
 
@@ -35,7 +25,7 @@ static bool is_later(const struct saved *s, const struct pbft_cluster *c)
 	if (!known || !c->n_admins)
 		return false;
 	return pbft_cluster_precedes(known, c) ||
-	       (descends(c, &s->info) && !descends(known, &s->info));
+	       (pbft_descends_from(c, &s->info) && !pbft_descends_from(known, &s->info));
 }
 
 /* Look at the file of -c, which alone is trusted if it is given, and at those in the usual places. */
@@ -67,6 +57,20 @@ static int consult_files(const struct command *cmd, struct saved *s, char *err)
 	return 0;
 }
 
+/* Without any cluster file, only the user can recognize the signers, so the record says "unconfirmed". */
+static int accept_stranger(const struct command *cmd, const struct saved *s)
+{
+	const struct pbft_trust own = { .fingerprint = pbft_snap_fingerprint(&s->info) };
+	struct pbft_signers signers;
+	char err[PBFT_ERR_MAX] = "the snapshot has no fingerprint";
+
+	if (!pbft_digest_is_set(&own.fingerprint) || pbft_snap_confirm(&s->info, &own, &signers, err))
+		return failed(cmd, "%s: %s; " PBFT_UNCONFIRMED_ADVICE, s->path, err);
+	report_error("warning: there is no cluster file here, so the new cluster records the snapshot as unconfirmed. It is signed by the cluster with the fingerprint %s, and is forged if yours had another. To have that checked, begin again with -c and any file of the saved cluster",
+		     pbft_digest_text(&own.fingerprint).s);
+	return 0;
+}
+
 int saved_read(const struct command *cmd, struct saved *s)
 {
 	struct pbft_snap_file f;
@@ -90,7 +94,7 @@ int saved_read(const struct command *cmd, struct saved *s)
 		return failed(cmd, "%s has no signatures, so one replica could have forged it; " PBFT_UNCONFIRMED_ADVICE,
 			      s->path);
 	if (!*err)
-		return failed(cmd, "no cluster file says whose signatures count: name that of the saved cluster by -c, or give --unconfirmed");
+		return accept_stranger(cmd, s);
 	return failed(cmd, "%s: %s; name the saved cluster's file by -c, or if you trust the snapshot all the same, give --unconfirmed",
 		      s->path, err);
 }
