@@ -8,6 +8,7 @@
 #   kernels the source and tools to build debug kernels; see kernels/build.sh
 #   static  the static checkers
 #   fuzz    clang and its sanitizers
+#   go      Go and its libraries for transparency logs, which verify receipts
 #   model   the model checker spin
 #   redis   what Redis' own tests need
 #   alerts  Prometheus, for the test of the alerts; Debian also starts it as a service
@@ -90,6 +91,7 @@ for group; do
 	kernels) wanted="$wanted $kernels" ;;
 	static) wanted="$wanted $static $kmod" ;;
 	fuzz) wanted="$wanted clang-22 llvm-22 libclang-rt-22-dev python3 xz-utils" ;;
+	go) wanted="$wanted golang-go golang-golang-x-mod-dev" ;;
 	model) wanted="$wanted spin gcc libc6-dev" ;;
 	redis) wanted="$wanted tcl dpkg-dev" ;;
 	alerts) wanted="$wanted prometheus" ;;

@@ -25,6 +25,7 @@ ADDRESS_IN_CI = {f"user-{name}" for name in """
     background-scrub catch-up damaged-database snapshot-header snapshots store-limit
     cluster-tables doctor-disaster failed-output find-files first-steps init-join json-output
     named-causes options saved-files tool-conventions
+    archives founding signed-backups
     next-version""".split()}
 
 # These run under ThreadSanitizer. Each is here for a thread, or for what interrupts one. The
@@ -37,6 +38,7 @@ THREADS = {
     "user-members-slow-database": "a commit between two checkpoints",
     "user-background-scrub": "the scrub",
     "user-members-directory": "the TCP listener, when it serves certificates across epochs",
+    "user-archives": "the TCP listener, when it signs",
     "user-open-clients": "the TCP listener, when it passes requests to the event loop",
     "user-host-names": "the resolver",
     "user-service-c": "the reader of a service's standard error",

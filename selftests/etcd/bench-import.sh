@@ -11,7 +11,7 @@ measure()
 {
 	sync
 	PYTHONPATH=$USER_TEST/selftests/bench python3 -c 'import snapshot, sys; snapshot.measure(*sys.argv[1:])' \
-		"$1" "$bin/pbftctl" snapshot restore "$2" -c "$3" --db db || exit 1
+		"$1" "$bin/pbftctl" snapshot restore "$2" --unconfirmed -c "$3" --db db || exit 1
 }
 
 size=${2:-2000}
@@ -28,7 +28,7 @@ new_cluster && mv cluster.conf first.conf && rm -r keys && new_cluster
 diag "etcd's snapshot has $(($(wc -c <etcd.db) / 1000000)) MB"
 for round in 1 2 3; do
 	measure "import" etcd.db first.conf
-	[ $round != 1 ] || "$bin/pbftctl" snapshot save ./db own >out || bail "no snapshot"
+	[ $round != 1 ] || "$bin/pbftctl" snapshot save ./db own --stopped >out || bail "no snapshot"
 	rm -r db
 	measure "restore" own cluster.conf
 	rm -r db

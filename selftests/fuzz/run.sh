@@ -19,13 +19,15 @@ seconds=60
 jobs=1
 keep=
 CORPUS_FILES=150	# the maximum number of inputs in a committed corpus
-CORPUS_LEN=2048		# the maximum length of an input, in bytes
 HANGS=300		# seconds after which one input counts as hung, even on a busy machine
 
 usage()
 {
 	sed -n '3,/^$/s/^# \{0,1\}//p' "$0"
 }
+
+# longest TARGET: print the maximum length of an input. The smallest signed snapshot has some 4 KB.
+longest() { [ "$1" = proof ] && echo 8192 || echo 2048; }
 
 list()
 {
@@ -120,7 +122,7 @@ search()
 	*) long= ;;
 	esac
 	nice -n 10 timeout --foreground $((seconds + 600)) "$prog" -max_total_time="$seconds" -timeout="$HANGS" \
-		-rss_limit_mb=2048 -max_len="$CORPUS_LEN" -print_final_stats=1 -verbosity=0 \
+		-rss_limit_mb=2048 -max_len="$(longest "$1")" -print_final_stats=1 -verbosity=0 \
 		-report_slow_units=20 -artifact_prefix="$artifacts/$1-" $long "$work" \
 		${corpus:+"$corpus"} >"$tmp/log-$1" 2>&1
 	status=$?
@@ -135,7 +137,7 @@ distil()
 {
 	rm -rf "$tmp/min-$1"
 	mkdir -p "$tmp/min-$1" "$tmp/keep-$1"
-	nice -n 10 timeout --foreground 1800 "$prog" -merge=1 -max_len="$CORPUS_LEN" -timeout="$HANGS" "$tmp/min-$1" \
+	nice -n 10 timeout --foreground 1800 "$prog" -merge=1 -max_len="$(longest "$1")" -timeout="$HANGS" "$tmp/min-$1" \
 		${corpus:+"$corpus"} "$work" >"$tmp/log-$1" 2>&1 || {
 		ok 1 "$1: the corpus can be distilled"
 		explain "$1"

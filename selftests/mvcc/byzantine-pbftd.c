@@ -10,7 +10,11 @@
  * results of VALUES, WATCH and MANY are wrong. With BYZANTINE=text, that replacement is the only lie.
  *
  * LIE_TO=ID restricts the lies to one client, and LIE_ABOUT=OPCODE to one kind of operation.
+ *
+ * Its signatures of the ledger are wrong. A client that asks for a snapshot gets what SNAPSHOT says:
+ * "stalled", "endless", or the file of that name. The default is the true one with a changed byte.
  */
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -18,8 +22,11 @@
 #include "apply/waiters.h"
 #include "core/base/packed.h"
 #include "core/base/subclient.h"
+#include "lib/util/file.h"
+#include "pbftd/membership/notary.h"
 #include "pbftd/votes/ticker.h"
 #include "services/mvcc/mvcc.h"
+#include "snapshot/format.h"
 
 enum behaviour { FORGE, DROP, SWAP, SKIP, COMPACTED, EAGER, SILENT, BEHAVIOURS };
 
@@ -275,4 +282,60 @@ bool __wrap_pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *re
 u64 __wrap_pbft_ticker_send(struct pbft_ticker *t, u64 now)
 {
 	return __real_pbft_ticker_send(t, now) | PBFT_TICK_TIME_MAX;
+}
+
+__typeof__(pbft_notary_sign) __real_pbft_notary_sign, __wrap_pbft_notary_sign;
+__typeof__(pbft_snap_save) __real_pbft_snap_save, __wrap_pbft_snap_save;
+
+void __wrap_pbft_notary_sign(struct pbft_notary *n, const struct pbft_sign_request *rq,
+			     u8 signature[PBFT_SIGNATURE_LEN])
+{
+	__real_pbft_notary_sign(n, rq, signature);
+	signature[7] ^= 1;
+}
+
+static const struct pbft_snap_file *connection;
+
+static ssize_t send_changed(const struct pbft_snap_file *f, void *data, size_t len)
+{
+	((u8 *)data)[len / 2] ^= 1;
+	return connection->transfer(connection, data, len);
+}
+
+/* Send the true header, and then valid records for ever. */
+static ssize_t send_endless(const struct pbft_snap_file *f, void *data, size_t len)
+{
+	struct {
+		struct pbft_snap_record head;
+		u8 key[4], value[32768];
+	} r = { .head = { cpu_to_le16(PBFT_SNAP_PAIR), cpu_to_le16(4), cpu_to_le32(32768) } };
+	ssize_t n = connection->transfer(connection, data, sizeof(struct pbft_snap_header));
+
+	for (u32 count = 0; n > 0; count++) {
+		memcpy(r.key, &(u32){ htonl(count) }, sizeof(r.key));
+		n = connection->transfer(connection, &r, sizeof(r));
+	}
+	return n;
+}
+
+int __wrap_pbft_snap_save(struct pbft_store *st, const struct pbft_snapshot *from,
+			  const struct pbft_snap_file *f, struct pbft_snap_info *info, char *err)
+{
+	const char *lie = getenv("SNAPSHOT");
+	const struct pbft_snap_file other = {
+		f->fd, f->name, .transfer = lie ? send_endless : send_changed,
+	};
+	size_t len = 0;
+	ssize_t n = 0;
+	u8 *data;
+
+	connection = f;
+	if (!lie || !strcmp(lie, "endless"))
+		return __real_pbft_snap_save(st, from, &other, info, err);
+	if (pbft_file_read(lie, 1 << 30, &data, &len))
+		return read(f->fd, err, 1) < 0;
+	for (size_t at = 0; n >= 0 && at < len; at += n)
+		n = f->transfer(f, data + at, len - at);
+	free(data);
+	return 0;
 }

@@ -140,7 +140,8 @@ static const char *const layouts[MVCC_OPCODES] = {
 	[PBFT_MVCC_STATUS] = "v?r", [MVCC_OP_REQUESTS] = "q?qq", [MVCC_OP_UPLOAD] = "u",
 	[MVCC_OP_COMMIT] = "c", [MVCC_OP_PAGE] = "vb314r", [MVCC_OP_VALUE] = "vb3b",
 	[MVCC_OP_EVENTS] = "Pv4v8r?d?e", [MVCC_OP_VALUES] = "b3svb3?vb3", [MVCC_OP_WATCH] = "vr",
-	[MVCC_OP_MANY] = "m?m?m",
+	[MVCC_OP_MANY] = "m?m?m", [MVCC_OP_LOG] = "bv4v4", [MVCC_OP_SEAL] = "8888",
+	[MVCC_OP_ENTRIES] = "8b7", [MVCC_OP_RECEIPT] = "k8888",
 };
 
 static void put_field(char field);
@@ -175,6 +176,8 @@ static void put_field(char field)
 		put_revision();
 	else if (field == 'l')
 		put_lease();
+	else if (field == 'k')
+		put_key();
 	else if (field == 'r')
 		put_range();
 	else if (field == 'q')
@@ -313,7 +316,8 @@ int main(void)
 	}
 	ok(o[0].sum == o[1].sum, "no result depends on the foreign data");
 	for (u32 opcode = PBFT_MVCC_GRANT; opcode < ARRAY_SIZE(layouts); opcode++)
-		all &= !layouts[opcode] || o->done[opcode];
-	ok(all, "every kind of operation but COMPACT has also succeeded");
+		all &= !layouts[opcode] ||
+		       !o->done[opcode] == (opcode == MVCC_OP_SEAL || opcode == MVCC_OP_ENTRIES);
+	ok(all, "every kind of operation but COMPACT, SEAL and ENTRIES has also succeeded");
 	return done_testing();
 }

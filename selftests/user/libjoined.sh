@@ -83,7 +83,7 @@ restore()
 	snapshot=$1
 	shift
 	for n in 0 1 2 3; do gone "$(cat "pid.$n")" || stop $n; done
-	rm -rf m? cluster
+	rm -rf m? cluster.old && mv cluster cluster.old
 	ctl init "$(machine 0)" "$(machine 1)" "$(machine 2)" "$(machine 3)" --set Window=16 \
 		--set CheckpointInterval=8 --from "$snapshot" "$@" || bail "init failed: $(cat err)"
 	cp cluster/cluster.conf app

@@ -18,6 +18,7 @@ JOB_CLIENT = 107        # the client whose key short-lived processes share
 FAULTY_CLIENT = 108     # the client whose key faulty-client has
 TENANT_CLIENT = 120     # the client that has a role
 BUNDLES = Path("cluster")       # the directory of pbftctl init
+SAVED_CONF = "saved.conf"     # the file of the cluster whose snapshot is restored
 CLOCK_SKEW = 60
 # The timeouts for a VM, which may be emulated.
 SLOW = {"Timeout": "2s", "TimeoutMax": "20s", "StatusInterval": "400ms", "Heartbeat": "1s"}
@@ -125,7 +126,7 @@ class Cluster:
         self.ended.update(self.machines)
         voters = [self.new_machine(like=machine) for machine in old]
         shutil.rmtree(BUNDLES)
-        self._init(voters, programs, "--from", snapshot)
+        self._init(voters, programs, "--from", snapshot, *([] if from_etcd else ["-c", SAVED_CONF]))
         if from_etcd:       # its snapshot has no clients that could keep their keys
             self._share_client_key()
         for machine in voters:

@@ -9,7 +9,7 @@ import pbft
 
 from . import actions, maintenance
 from .clients import operator
-from .cluster import BUNDLES, CONF
+from .cluster import BUNDLES, CONF, SAVED_CONF
 from .common import Failure
 from .monitor import Monitor
 
@@ -39,6 +39,7 @@ def restore(monitor: Monitor, rng: random.Random) -> None:
     monitor.wait(f"{source} to execute batch {last}",
                  lambda: source.status().get("last_exec", 0) >= last, 0.3)
     maintenance.save(monitor, source, SNAPSHOT)
+    shutil.copy(CONF, SAVED_CONF)
     for _ in range(rng.choice((1, 1, 2))):
         before = _new_revision(monitor)
         monitor.log(f"the snapshot of {source} is restored after revision {before}")

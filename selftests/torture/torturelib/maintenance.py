@@ -90,12 +90,13 @@ def _check_restore(snapshot_id: str) -> None:
     Path("restored.conf").write_text(re.sub(r"(?m)^Id = 0x.*", settings, text))
     shutil.rmtree("restored.db", ignore_errors=True)
     restored = json.loads(output_of("snapshot", "restore", "snapshot", "-c", "restored.conf",
-                                    "--db", "restored.db", "--json"))
+                                    "--db", "restored.db", "--unconfirmed", "--json"))
     done = subprocess.run([PROGRAMS / "pbftd", "--dump-head", "--check", "--db", "restored.db"],
                           capture_output=True, text=True, errors="replace", check=False)
     if done.returncode:
         raise Failure(f"the restored database is damaged: {done.stderr.strip()}")
-    again = json.loads(output_of("snapshot", "save", "./restored.db", "again", "--json"))
+    again = json.loads(output_of("snapshot", "save", "./restored.db", "again", "--stopped",
+                                 "--json"))
     if restored["id"] != snapshot_id or any(again[field] != restored[field]
                                             for field in ("records", "bytes", "service")):
         raise Failure(f"snapshot {restored} was restored as {again}")

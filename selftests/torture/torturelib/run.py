@@ -17,6 +17,7 @@ from .jobs import Jobs
 from .monitor import Monitor
 from .pipeline import Pipeline
 from .plan import EVIL, INIT, Episode, Plan
+from .proofs import Proofs
 
 
 class Run:
@@ -76,6 +77,14 @@ class Run:
         monitor.settle()
         if evil:
             evil.byzantine = False
+        self._add_proofs()
+
+    def _add_proofs(self) -> None:
+        """Voters sign only in a cluster that has administrators, and none of an earlier release."""
+        if ("administrators" in self.plan and not self.cluster.mixed
+                and all(m.programs == PROGRAMS for m in self.cluster.members.voters)):
+            actions.await_version(self.monitor)
+            self._add(Proofs(self.plan))
 
     def _add(self, *added: workloads.Workload) -> None:
         for workload in added:
@@ -147,6 +156,7 @@ class Run:
         next(w for w in clients if isinstance(w, workloads.Records)).continue_from(records)
         self._add(*clients, Expiry(self.cluster, monitor.log).after_restore())
         monitor.settle()
+        self._add_proofs()
 
     def _perform(self, event: str, rng: random.Random) -> bool:
         """Perform one of plan.EVENTS. Return False if a program that it needs is missing."""

@@ -12,7 +12,7 @@ all_log() { logs 0 "$1" && logs 1 "$1" && logs 2 "$1" && logs 3 "$1"; }
 finds() { ctl doctor ./db.0 --time 1 >found; grep -q "$1" found; }
 has() { [ "$(kv 100 get "$1")" = "$2" ]; }
 afresh() { stop_all; rm -rf db.? status.? keys; }
-restores() { ctl snapshot restore saved -c "$1" --db "$2" >out; }
+restores() { ctl snapshot restore saved --unconfirmed -c "$1" --db "$2" >out; }
 warns() { exits 0 "$1" ctl check "$2" >out; }
 megabytes() { echo $(($(stat -c %s "$1") >> 20)); }
 
@@ -67,7 +67,7 @@ for file in journal data.mdb; do
 	ok $? "a snapshot does not replace a replica's $file"
 done
 rm db.3/journal
-exits 1 'was not found.*--last-checkpoint' ctl snapshot save ./db.3 partial && [ ! -e partial ]
+exits 1 'was not found.*--last-checkpoint' ctl snapshot save ./db.3 partial --stopped && [ ! -e partial ]
 ok $? "a crashed replica is not saved without its journal"
 
 afresh
@@ -139,7 +139,7 @@ rm db.?/journal
 for i in 0 1 2 3; do small $i; done
 check "replicas that have all lost their votes say what to do" all_log 'too many replicas.*Disaster recovery'
 stop_all
-ctl snapshot save ./db.0 last >out 2>&1 && rm -r db.? keys && new_cluster
-for i in 0 1 2 3; do ctl snapshot restore last -c cluster.conf --db db.$i >out && small $i --genesis; done
+ctl snapshot save ./db.0 last --stopped >out 2>&1 && rm -r db.? keys && new_cluster
+for i in 0 1 2 3; do ctl snapshot restore last --unconfirmed -c cluster.conf --db db.$i >out && small $i --genesis; done
 check "that way loses nothing" has balance 300
 done_testing

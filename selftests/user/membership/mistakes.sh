@@ -118,7 +118,7 @@ check "and so is its end" sh -c 'pbftctl change share web 100 | pbftctl sign - 2
 mv cluster/admin.key .
 says 2 "no administrator's key.*init" apply rekey
 
-says 2 "replica's name before the file.*snapshot save r" snapshot save backup
+says 2 "replica's name before the file.*snapshot save r" snapshot save backup --stopped
 says 1 'ssh 127.0.0.2 pbftctl snapshot save r - >FILE' snapshot save 127.0.0.2 backup
 says 2 'save, verify or restore' snapshot status
 says 2 'did you mean "restore"' snapshot restor

@@ -24,7 +24,7 @@ stop_all
 
 rm -r db.?
 sed -i '/^\[Cluster\]/a Epoch = 2' cluster.conf
-for i in 0 1 2 3; do ctl snapshot restore backup -c cluster.conf --db db.$i; done
+for i in 0 1 2 3; do ctl snapshot restore backup --unconfirmed -c cluster.conf --db db.$i; done
 for i in 0 1 2 3; do start $i --genesis --service mvcc; done
 
 check "the revision has not fallen, even before a write" [ "$(kv 100 revision)" -gt "$seen" ]

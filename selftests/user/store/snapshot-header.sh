@@ -18,7 +18,8 @@ forge()
 import hashlib, sys
 data = bytearray(open(sys.argv[1], "rb").read())
 data[12:16] = int(sys.argv[2]).to_bytes(4, "little")
-data[-32:] = hashlib.sha256(data[:128] + data[-64:-32]).digest()
+end = data.rfind(b"kpbft snapshot v1\n") % (len(data) + 1)     # of the trailer
+data[end - 32:end] = hashlib.sha256(data[:128] + data[end - 64:end - 32]).digest()
 open("forged", "wb").write(data)
 END
 }
@@ -55,16 +56,16 @@ check "restore refuses the first epoch of the same cluster" \
 stop_all
 
 sed -i '/^\[Cluster\]/a Epoch = 7' cluster.conf
-ctl snapshot restore fixed -c cluster.conf --db seventh
+ctl snapshot restore fixed --unconfirmed -c cluster.conf --db seventh
 check "restore warns if nothing proves the old epoch" grep -q 'does not prove its epoch' err
-ctl snapshot save ./seventh restored || bail "$(cat err)"
+ctl snapshot save ./seventh restored --stopped || bail "$(cat err)"
 forge restored 1
 check "the state of a restored cluster shows its epoch" \
 	refuses 'Epoch above 7' restore forged -c cluster.conf --db no
 
-pbftctl init --from fixed --service mvcc -o no 127.0.0.1 2>err
+pbftctl init --from fixed --unconfirmed --service mvcc -o no 127.0.0.1 2>err
 check "init names dump and load as the way from kv to mvcc" grep -q 'pbft-kv dump.*pbft-kv load' err
-for i in 0 1 2 3; do rm -r "db.$i" && ctl snapshot restore fixed -c cluster.conf --db "db.$i"; done
+for i in 0 1 2 3; do rm -r "db.$i" && ctl snapshot restore fixed --unconfirmed -c cluster.conf --db "db.$i"; done
 start_all
 { kv 100 put fruit apple && kv 100 dump >records; } || bail "the restored cluster is not dumped"
 stop_all

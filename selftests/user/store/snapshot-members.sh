@@ -39,17 +39,17 @@ stop_all
 rm -r db.? j.?
 
 sed -i '/^\[Cluster\]/a Epoch = 2' fixed.conf
-no_admins() { ! ctl snapshot restore backup -c fixed.conf --db db.0 && grep -q 'client 101' err; }
+no_admins() { ! ctl snapshot restore backup --unconfirmed -c fixed.conf --db db.0 && grep -q 'client 101' err; }
 check "restore refuses a file without administrators that lists a revoked client" no_admins
 check "restore accepts a revoked client that --new-client names" \
-	ctl snapshot restore backup -c fixed.conf --db named --new-client 101
+	ctl snapshot restore backup --unconfirmed -c fixed.conf --db named --new-client 101
 
 sed -i 's/^Epoch = 1/Epoch = 2/' cluster.conf
 cp cluster.conf client.conf
 sed '/^Id = 101$/a Name = billing' cluster.conf >named.conf
-ctl snapshot restore backup -c named.conf --db db.named
+ctl snapshot restore backup --unconfirmed -c named.conf --db db.named
 check "the restore shows a client's name" grep -q 'client 101 (billing) is not served' err
-for i in 0 1 2 3; do ctl snapshot restore backup -c cluster.conf --db db.$i || bail "$(cat err)"; done
+for i in 0 1 2 3; do ctl snapshot restore backup --unconfirmed -c cluster.conf --db db.$i || bail "$(cat err)"; done
 check "the restore names the client that it leaves out" grep -q 'client 101 is not served' err
 start_four
 check "a client that was not revoked reads its data after the restore" \

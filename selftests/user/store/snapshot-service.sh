@@ -20,12 +20,12 @@ for i in 0 1 2 3; do run $i 2; done
 for i in 1 2 3; do kv 100 call visits >/dev/null || bail "the cluster does not answer"; done
 caught_up
 stop_all
-ctl snapshot save ./db.0 backup
+ctl snapshot save ./db.0 backup --stopped
 check "the snapshot names the service" grep -qx 'service  counter' out
 
 rm -r db.?
 sed -i '/^\[Cluster\]/a Epoch = 2' cluster.conf
-for i in 0 1 2 3; do ctl snapshot restore backup -c cluster.conf --db db.$i || bail "$(cat err)"; done
+for i in 0 1 2 3; do ctl snapshot restore backup --unconfirmed -c cluster.conf --db db.$i || bail "$(cat err)"; done
 start 3 --genesis
 check "another service refuses the restored database" \
 	within 120 grep -q 'belongs to the service counter' log.3

@@ -76,7 +76,7 @@ sed '/^\[Cluster\]/a Epoch = 2' cluster.conf >next.conf
 size=$(stat -c %s first)
 is_refused()
 {
-	refuses 'snapshot\|empty' verify bad && refuses . restore bad -c next.conf --db new && [ ! -e new ]
+	refuses 'snapshot\|empty' verify bad && refuses . restore bad --unconfirmed -c next.conf --db new && [ ! -e new ]
 }
 cuts()
 {
@@ -119,15 +119,18 @@ check "the cluster does not confirm a forged snapshot" \
 # ---- restoring ------------------------------------------------------------------------------
 
 stop_all
-check "a stopped replica is saved" snap save ./db.0 second
+check "a stopped replica is not saved by accident" refuses 'does not run.*--stopped' save ./db.0 second
+check "a stopped replica is saved" snap save ./db.0 second --stopped
 records db.0 >before
 cp -r db.0 damaged
 sed -i 's/0000000000100/0000000000999/g' damaged/data.mdb
-check "a damaged database is not saved" refuses 'database is damaged' save ./damaged third
+check "a damaged database is not saved" refuses 'database is damaged' save ./damaged third --stopped
 
 next_epoch 2
-for i in 0 1 2; do snap restore second -c cluster.conf --db db.$i || bail "$(cat err)"; done
-snap restore - -c cluster.conf --db db.3 <first
+check "an unsigned file is not restored by accident" \
+	refuses 'not confirmed.*--unconfirmed' restore second -c cluster.conf --db db.0
+for i in 0 1 2; do snap restore second --unconfirmed -c cluster.conf --db db.$i || bail "$(cat err)"; done
+snap restore - --unconfirmed -c cluster.conf --db db.3 <first
 records db.0 >after
 check "restore: the database has the same records" cmp before after
 for i in 0 1 2 3; do start $i --genesis; done

@@ -27,7 +27,7 @@ check "doctor says how to recover from the loss of a quorum" \
 stop 0 1
 check "the survivors' data is saved" pbft-convert -c cluster/cluster.conf \
 	--rescue rescued m0/r/db m0/r/journal m1/r/db m1/r/journal
-anew --from rescued
+anew --from rescued --unconfirmed
 for n in 0 1 2 3; do join_machine $n --restore rescued || bail "machine $n cannot join"; done
 check_is "the new cluster has the last write" "$(app get last)" words
 check "doctor finds nothing wrong with it" well 0

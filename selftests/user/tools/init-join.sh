@@ -146,7 +146,7 @@ check "join refuses a different snapshot" \
 check "a machine of the old cluster is not overwritten" refuses 'of another cluster' \
 	join "$(bundle 5)" --dir m0 --restore backup
 ctl join "$(bundle 5)" --userspace --dir mixed --restore backup && rm -r mixed/r/db &&
-	ctl snapshot restore other -c rescued/cluster.conf --db mixed/r/db
+	ctl snapshot restore other --unconfirmed -c rescued/cluster.conf --db mixed/r/db
 check "join refuses a database that was restored from another snapshot" \
 	refuses 'not restored from' join "$(bundle 5)" --dir mixed --restore backup
 for i in 5 6 7; do join_machine $i --restore backup; done

@@ -92,7 +92,7 @@ for shell in bash zsh; do
 	check "$shell: completes instances for snapshot save" \
 		gives 'blue red' pbftctl snapshot save ''
 	check "$shell: completes the options of snapshot restore" \
-		gives '--after-revision --cluster --db --ignore-alarm --new-client --without-auth' pbftctl snapshot restore file ''
+		gives '--after-revision --cluster --db --ignore-alarm --new-client --unconfirmed --without-auth' pbftctl snapshot restore file ''
 	check "$shell: completes the services of init" \
 		gives 'kv mvcc redis' pbftctl init --service ''
 	check "$shell: completes the steps" includes 'client .* rekey$' pbftctl apply ''

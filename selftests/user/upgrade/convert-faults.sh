@@ -54,7 +54,7 @@ crashed power-cut
 check "a rescue of two replicas changes nothing, and misses nothing" \
 	refuses 0 'No acknowledged write is missing' convert --rescue ../snapshot db1 j1 db3 j3
 sed 's/^Id = 0x.*/Id = 0x1\nEncrypt = no/' cluster.conf >new.conf
-"$bin/pbftctl" snapshot restore ../snapshot -c new.conf --db new >"$out" &&
+"$bin/pbftctl" snapshot restore ../snapshot --unconfirmed -c new.conf --db new >"$out" &&
 	"$bin/pbftd" --dump-records --db new >records 2>"$err"
 check "its snapshot has the results of the old rules" cmp dump.expected records
 

@@ -96,9 +96,9 @@ kv 100 put second 1 && stop 0 1 2 3 && "$old/pbftctl" snapshot save ./db.0 snaps
 rm -r db.? j.? status.?
 sed -i 's/^Id = 0x.*/Id = 1/' cluster.conf
 for n in 0 1 2 3; do
-	programs=$old
-	[ $n != 3 ] || programs=$new
-	"$programs/pbftctl" snapshot restore snapshot -c cluster.conf --db db.$n >out 2>&1 ||
+	set -- "$old/pbftctl" snapshot restore
+	[ $n != 3 ] || set -- "$new/pbftctl" snapshot restore --unconfirmed
+	"$@" snapshot -c cluster.conf --db db.$n >out 2>&1 ||
 		bail "no restore: $(cat out)"
 	run "$new" $n --genesis
 done

@@ -191,7 +191,7 @@ done
 restore()
 {
 	sed 's/^\[Cluster\]$/&\nEncrypt = no/' cluster.conf >new.conf &&
-		"$bin/pbftctl" snapshot restore backup -c new.conf --db "$1" --json >restored.json
+		"$bin/pbftctl" snapshot restore backup --unconfirmed -c new.conf --db "$1" --json >restored.json
 }
 
 id_in() { sed -n 's/.*"id": *"\([0-9a-f]*\)".*/\1/p' "$1"; }

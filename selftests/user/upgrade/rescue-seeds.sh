@@ -54,7 +54,7 @@ keys_of()
 {
 	id=$(said "$1" id)
 	if [ ! -e "keys.$id" ]; then
-		"$bin/pbftctl" snapshot restore "snapshot.$1" -c new.conf --db "db.$id" >/dev/null &&
+		"$bin/pbftctl" snapshot restore "snapshot.$1" --unconfirmed -c new.conf --db "db.$id" >/dev/null &&
 			"$bin/pbftd" --dump-records --db "db.$id" >records || return
 		tr '\0' '\n' <records | grep -vx value | sort >"keys.$id"
 	fi
@@ -100,7 +100,7 @@ admits_losses()
 
 saves_the_same()
 {
-	"$bin/pbftctl" snapshot save "./db.$1" "snapshot.saved" --json >report.saved &&
+	"$bin/pbftctl" snapshot save "./db.$1" "snapshot.saved" --stopped --json >report.saved &&
 		keys_of saved && cmp keys.saved "keys.$1"
 }
 

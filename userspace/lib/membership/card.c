@@ -95,6 +95,18 @@ static bool parse_machine(struct pbft_node *m, char **at)
 	       pbft_key_from_text(m->sign_key, next_word(at));
 }
 
+/* It is longer than a line of a message, so it may have been broken anywhere. */
+static bool parse_signature(u8 signature[PBFT_SIGNATURE_LEN], const char *at)
+{
+	char text[PBFT_BASE64_LEN(PBFT_SIGNATURE_LEN)];
+	size_t len = 0;
+
+	for (; *at && len < sizeof(text); at++)
+		if (!strchr(BLANKS, *at))
+			text[len++] = *at;
+	return pbft_base64_read(signature, PBFT_SIGNATURE_LEN, text, len);
+}
+
 /* Return the name of the first line that is missing or malformed, or NULL. */
 static const char *parse_lines(struct pbft_card *card, char *at)
 {
@@ -118,9 +130,7 @@ static const char *parse_lines(struct pbft_card *card, char *at)
 			return "Machine";
 	if (!take_key(&at, "Signature"))
 		return "Signature";
-	word = next_word(&at);
-	return pbft_base64_read(card->signature, sizeof(card->signature), word, strlen(word)) ?
-	       NULL : "Signature";
+	return parse_signature(card->signature, at) ? NULL : "Signature";
 }
 
 /* Return the first line "Name = ...", or else the end of @text. */

@@ -46,6 +46,9 @@ _FUNCTIONS = {
     "pbft_client_standing": (c_int, [c_void_p, c_uint32, POINTER(StandingStruct), c_size_t]),
     "pbft_client_explain": (c_char_p, [c_void_p, c_int]),
     "pbft_client_strerror": (c_char_p, [c_int]),
+    "pbft_receipt_fetch": (c_int, [c_void_p, c_char_p, c_size_t, c_uint64, c_void_p, c_char_p]),
+    "pbft_receipt_verify": (c_int, [c_void_p, c_char_p, c_size_t, c_void_p, c_char_p, c_char_p]),
+    "free": (None, [c_void_p]),
     "pbft_kv_refusal": (c_char_p, [c_char_p, c_uint32]),
 }
 

@@ -9,6 +9,7 @@ import errno
 import os
 import re
 import weakref
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Callable, Optional, Protocol, Union
 
@@ -103,6 +104,7 @@ class Session:
         refuse_address(cluster)
         cluster = find(cluster, self._lib.pbft_cluster_find)
         key = find(key, self._lib.pbft_key_find, os.fsencode(cluster))
+        self.cluster_file = os.path.abspath(cluster)
         why = ctypes.create_string_buffer(_WHY)
         if self._lib.pbft_cluster_open(ctypes.byref(self._cluster), os.fsencode(cluster),
                                        why, _WHY):
@@ -130,6 +132,23 @@ class Session:
             raise ConfigurationError(f"{cluster}: {lib.pbft_client_strerror(err).decode()}")
         self.id: int = number.value
         self._sole = None if lib.pbft_cluster_is_shareable(self._cluster, number) else SoleSession()
+
+    @contextlib.contextmanager
+    def sibling(self, cluster: ctypes.c_void_p) -> Iterator[ctypes.c_void_p]:
+        """Open a further libpbft client with the same key. Any thread may call this."""
+        client = ctypes.c_void_p()
+        if not self._cluster:
+            raise Canceled("the client is closed")
+        if self._sole:
+            raise ConfigurationError(f"the key of client {self.id} cannot be shared, which "
+                                     "a receipt needs in Python: use pbft-kv receipt")
+        err = self._lib.pbft_client_open(ctypes.byref(client), cluster, self.id, self._private)
+        if err:
+            raise Error(self._lib.pbft_client_strerror(err).decode())
+        try:
+            yield client
+        finally:
+            self._lib.pbft_client_close(client)
 
     def close(self) -> None:
         """Close the session. Outstanding requests complete with Canceled before this returns."""

@@ -13,7 +13,7 @@ from operator import index
 from types import TracebackType
 from typing import Any, Callable, Optional, SupportsIndex, TypeVar
 
-from . import _fallback, _kv, _signals
+from . import _fallback, _kv, _signals, receipt
 from ._bytes import Data, to_bytes
 from ._coordinator import Coordinator, Signal, Steps, Subscription, WatchState
 from ._library import NEVER
@@ -169,6 +169,10 @@ class AsyncClient:
     async def compact(self, revision: int) -> None:
         """Discard the history before this revision."""
         await self._drive(lambda owner: owner.compact(revision, self.timeout))
+
+    async def receipt(self, key: Data) -> Optional[str]:
+        """See Client.receipt()."""
+        return await asyncio.to_thread(receipt.fetch, self._session, key, self.timeout)
 
     def watch(self, key: Data, end: Optional[Data] = None, *, prefix: bool = False,
               start: int = 0, previous: bool = False) -> AsyncWatch:

@@ -8,7 +8,7 @@ from operator import index
 from types import TracebackType
 from typing import Callable, Optional, SupportsIndex, TypeVar
 
-from . import _fallback, _kv
+from . import _fallback, _kv, receipt
 from ._bytes import Data, to_bytes
 from ._coordinator import Coordinator, Steps, WatchState
 from ._driver import Driver
@@ -156,6 +156,10 @@ class Client:
     def compact(self, revision: int) -> None:
         """Discard the history before this revision."""
         self._drive(lambda owner: owner.compact(revision, self.timeout))
+
+    def receipt(self, key: Data) -> Optional[str]:
+        """Return a proof of the key's value for pbft.verify_receipt(), or None if it is absent."""
+        return receipt.fetch(self._session, key, self.timeout)
 
     def watch(self, key: Data, end: Optional[Data] = None, *, prefix: bool = False,
               start: int = 0, previous: bool = False) -> Watch:

@@ -62,3 +62,7 @@ class LeaseNotFound(Refused):
 
 class LockLost(Error):
     """The lock ended while its holder was working, so another one may have held it meanwhile."""
+
+
+class InvalidProof(Error):
+    """The receipt is damaged, forged, or of another cluster."""

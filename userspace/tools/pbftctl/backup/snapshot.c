@@ -337,7 +337,7 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 static const struct command actions[] = {
 	{
 		.name = "snapshot save",
-		.args = "FILE [-c FILE] [-k FILE] [--timeout SECONDS] | NAME FILE [--db DIR] [--last-checkpoint] [--stopped] [--timeout SECONDS]",
+		.args = "[NAME] FILE [-c FILE] [-k FILE] [--db DIR] [--last-checkpoint] [--stopped] [--timeout SECONDS]",
 		.summary = "Write the state to FILE, signed by a quorum; - is the standard output.",
 		.help =
 		"Without NAME it runs anywhere, as a client that may read all keys. The file has\n"

@@ -181,6 +181,8 @@ void describe_file(const struct pbft_cluster *c, const struct pbft_members *m, c
 		puts("no administrators and no roles: each client may read and write everything");
 		return;
 	}
+	if (!pbft_cluster_is_founding(c) && pbft_digest_is_set(&c->fingerprint))
+		puts("this is no founding file, so it only claims its fingerprint, which does not cover what follows");
 	print_control(c);
 	print_machines(c);
 	print_clients(c, m);
