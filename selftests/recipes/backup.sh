@@ -31,6 +31,9 @@ check_is "the rescue keeps the last write before a power cut" "$(greeting)" late
 hourly && [ ! -s messages ] && cksum /var/backups/pbft.?? >saved
 ok $? "the line for cron saves a snapshot silently" messages
 on m1 'rm -r /var/lib/pbft/r'
+hourly && cksum /var/backups/pbft.?? >saved
+ok $? "it goes on when m1 has lost its disk" messages
+for m in m2 m3; do kill -KILL "$(cat "$MACHINES/$m/run/pbft@r.pid")"; done
 ! hourly && [ -s messages ] && cksum /var/backups/pbft.?? | cmp - saved
-ok $? "it fails and keeps that snapshot when m1 has lost its disk" messages
+ok $? "it fails and keeps that snapshot without a quorum" messages
 done_testing

@@ -59,9 +59,9 @@ signal KILL 2 3
 signal TERM 0 1
 wait
 trap - EXIT
-pbftctl snapshot save m0/r/db backup
+pbftctl snapshot save m0/r/db backup --stopped
 pbftctl init 127.0.0.1:27700 127.0.0.1:27701 127.0.0.1:27702 127.0.0.1:27703 --set Window=16 \
-	--set CheckpointInterval=8 --from backup -o rescued >/dev/null
+	--set CheckpointInterval=8 --from backup --unconfirmed -o rescued >/dev/null
 pbftctl snapshot restore backup -c rescued/cluster.conf --db restored
 for db in m0/r/db restored; do mdb_dump -p -s kv $db | grep -x ' R'; done
 for m in 0 1; do pbftctl compact m$m/r/db; done

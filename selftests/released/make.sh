@@ -205,7 +205,7 @@ if [ "${2-}" = snapshot ] || [ "${2-}" = origin ]; then
 	# The archive "origin" is a cluster that was restored from that snapshot, and then written
 	# to.
 	for i in 0 1 2 3; do
-		"$bin/pbftctl" snapshot restore backup -c cluster.conf --db db$i >/dev/null
+		"$bin/pbftctl" snapshot restore backup --unconfirmed -c cluster.conf --db db$i >/dev/null
 	done
 	"$bin/pbftd" --dump-head --db db0 >head.expected
 	for i in 0 1 2 3; do start $i --genesis; done

@@ -22,6 +22,7 @@ done
 check "make.sh stores a snapshot" stores cluster.conf make.sh snapshot
 check "make.sh stores bundles" stores bundles make.sh bundle
 check "make-joined.sh stores two machines" stores 2.bundle make-joined.sh
+check "make-ledger.sh stores cards and proofs" stores backup make-ledger.sh
 check "make-roles.sh stores a cluster with roles" retry 300 stores backup make-roles.sh
 if build_release 0.5.0 pbftctl pbft-kv; then
 	bin=$old

@@ -60,6 +60,8 @@ read -r kernel user <figures
 check_is "the README's chart has the figures of its benchmark" \
 	"$(grep -c ">$kernel<\|>$user<" "$USER_TEST/Documentation/performance/machines.svg")" 2
 
+try 'put greeting hello' 'receipt greeting'
+check "make try shows a receipt, and verifies it" shows 'value  *hello'
 try 'get nothing'
 check "the exit status is that of the last command" [ $? -eq 1 ]
 try 'kill 9' 'put "half'

@@ -87,7 +87,7 @@ const char *method_advice(const char *path)
 	static const struct {
 		const char *part, *advice;
 	} table[] = {
-		{ "snapshot", ": run \"pbftctl snapshot save\" on a replica's machine" },
+		{ "snapshot", ": run \"pbftctl snapshot save FILE\"" },
 		{ "hash", ": the replicas compare their states themselves, and \"pbftctl doctor\" shows the result" },
 		{ "leader", ": run \"pbftctl step-down\" on the primary's machine" },
 		{ "member", ": change the replicas with \"pbftctl invite\" or \"pbftctl apply\"" },
