@@ -117,7 +117,7 @@ old put brief 1 --lease "$(grant 10)"
 kill "$etcd_pid" && within 120 gone "$etcd_pid"
 check "a stopped member's database is a snapshot too" [ -n "$(id_of etcd.data/member/snap/db)" ]
 check "it gets a warning that it has no checksum" grep -q checksum err
-restore etcd.data/member/snap/db
+restore etcd.data/member/snap/db --unconfirmed
 pbft-etcd -c app/cluster.conf -k cluster/client.key -l "127.0.1.2:$port" --timeout 120 2>log.second &
 pids="$pids $!" endpoint=127.0.1.2:$port
 logs second listening || bail "the gateway does not start"
@@ -147,7 +147,7 @@ check "each needs its own option" exits 1 ignore-alarm restores corrupt.db --wit
 check "with which it goes on" exits 0 CORRUPT restores corrupt.db --ignore-alarm
 check "verify tells of the decision in advance" quiet exits 0 without-auth pbftctl snapshot verify auth.db
 
-restore auth.db --without-auth
+restore auth.db --without-auth --unconfirmed
 { ctl apply allow shop write /shop/ allow shop read /bank/ && ctl invite shop --client --role shop &&
 	ctl join cluster/shop.bundle --dir shop; } || bail "no role: $(cat err)"
 pbft-etcd -c shop/cluster.conf -k shop/client.key -l "127.0.1.3:$port" --timeout 120 2>log.third &

@@ -5,6 +5,7 @@
 #include "../unit/kvstore.h"
 #include "../unit/tap.h"
 #include "apply/cluster_version.h"
+#include "lib/crypto/crypto.h"
 #include "pbftd/app/app.h"
 #include "fixture.h"
 
@@ -83,6 +84,18 @@ static bool reads(u32 client)
 	return has_result;
 }
 
+static void make_endorsement(u32 voter)
+{
+	u8 signature[PBFT_SIGNATURE_LEN];
+	struct buf roster = {};
+
+	pbft_members_next_roster(&st->members, &roster);
+	if (pbft_sign_bytes(signature, private_key(voter), roster.data, roster.len))
+		abort();
+	buf_free(&roster);
+	next_op_len = pbft_members_op(&next_op, PBFT_MEMBERS_ENDORSE, signature, sizeof(signature));
+}
+
 static void agree_on_end(void)
 {
 	make_bootstrap(first_file(), 0x3);
@@ -96,13 +109,17 @@ static void agree_on_end(void)
 	for (u32 id = 0; id < 4; id++) {
 		make_ready(&st->members, id, 1000 + id, NULL);
 		((u8 *)&next_op)[next_op_len++] = PBFT_CLUSTER_VERSION_MAX;
-		batch(4 + id, MEMBER_CLIENT(id), id == 3);
+		batch(4 + id, MEMBER_CLIENT(id), false);
+	}
+	for (u32 id = 0; id < 3; id++) {
+		make_endorsement(id);
+		batch(8 + id, MEMBER_CLIENT(id), id == 2);
 	}
 	ok(safe_seq == 16,
-	   "after the last READY, capacity is reported up to the end of the epoch");
-	pbft_app_undo(app, 7);
-	ok(!pbft_apply_epoch_end(st), "undoing the last READY also undoes the end of the epoch");
-	batch(7, MEMBER_CLIENT(3), false);
+	   "after the last signature, capacity is reported up to the end of the epoch");
+	pbft_app_undo(app, 10);
+	ok(!pbft_apply_epoch_end(st), "undoing the last signature also undoes the end of the epoch");
+	batch(10, MEMBER_CLIENT(2), false);
 }
 
 /* The core sends LOGGED replies up to safe_seq, and an undo does not lower that. */
@@ -166,9 +183,9 @@ int main(void)
 	start("db");
 	agree_on_end();
 	next_op_len = pbft_kv_put((u8 *)&next_op, sizeof(next_op), "a", 1, "b", 1);
-	batch(8, MEMBER_CLIENT(1), false);
+	batch(11, MEMBER_CLIENT(1), false);
 	ok(status == PBFT_ST_APP_ERROR, "a member cannot write as a client does");
-	for (u64 seq = 9; seq < 16; seq++)
+	for (u64 seq = 12; seq < 16; seq++)
 		batch(seq, 100, false);
 	ok(status == PBFT_ST_OK && reads(100), "clients are served up to the end of the epoch");
 	ok(!may_keep, "reads are not cached while the epoch is about to end");

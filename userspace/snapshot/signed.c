@@ -12,7 +12,8 @@ bool pbft_descends_from(const struct pbft_cluster *c, const struct pbft_snap_inf
 {
 	const struct pbft_digest fingerprint = pbft_snap_fingerprint(info);
 
-	return pbft_digest_is_set(&fingerprint) && pbft_digest_eq(&c->restored.from, &fingerprint);
+	return pbft_digest_eq(&c->restored.snapshot, &info->id) ||
+	       (pbft_digest_is_set(&fingerprint) && pbft_digest_eq(&c->restored.from, &fingerprint));
 }
 
 struct pbft_trust pbft_snap_trust(const struct pbft_cluster *c, const struct pbft_snap_info *info)

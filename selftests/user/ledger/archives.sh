@@ -13,8 +13,11 @@ puts() { seq "$1" "$2" | sed 's/.*/key-&\tvalue-&/' | app load - >/dev/null; }
 compact() { app put last 1 && app compact "$(app revision)" >/dev/null; }
 count() { cat archive/*/entries | grep -c "$1"; }
 
-join_all
+init_cluster
 cp cluster/cluster.conf first.conf
+for n in 0 1 2 3; do join_machine $n; done
+updates early
+app put first 1
 mkdir other && : >other/file
 check "a directory with other files is refused" exits 1 'neither an archive nor empty' updates other
 head -c 100000 /dev/urandom >large
@@ -44,10 +47,17 @@ check "an archive goes on without its old values" grep -q '^values  *2 of 3004' 
 compact && puts 3003 3004 && update
 check_is "a compaction of what it has makes no hole" "$(verdict)" 0
 
-app put hidden 1 && compact
+cp -a archive/000001 archive/000002
+check "a part that is there twice is no fork" exits 1 'repeats entries' pbftctl verify archive
+rm -r archive/000002
+
+app put hidden 1 && app put hidden 0 && pbft-kv compact "$(app revision)" >out && compact
 check "a compaction of unsealed events is reported" exits 1 'new hole' updates
 check_is "verify ends with 4" "$(verdict)" 4
-check "and names the client" grep -q '^hole .*(client 100, .* has compacted' out
+check_is "and names each compaction that is to blame" "$(grep -c '^hole  *client 100 .* has compacted' out)" 2
+updates early 2>err
+ctl verify early
+check_is "an archive that began before the first write has a hole too" $? 4
 has_only_news() { rm -rf archive && updates 2>err && ! grep -q key- archive/*/entries; }
 within 120 has_only_news && rm -r archive
 check "a new archive says that it begins late" exits 0 'begins after a compaction' updates
@@ -58,7 +68,7 @@ has_lost() { rm -rf probe && cp -a archive probe && ! updates probe 2>err; }
 within 120 has_lost
 check "so are events that another client has sealed first" exits 1 'new hole' updates
 check_is "they begin a part" "$(verdict) $(echo archive/0*)" '4 archive/000001 archive/000002'
-check "verify names that client too" grep -q '^hole .*(client 100, .* has compacted' out
+check "verify names that client too" grep -q '^hole  *client 100 .* has compacted' out
 mv archive/000001 lost
 check "a missing part is noticed" exits 1 'part 000001 is missing' pbftctl verify archive
 

@@ -30,6 +30,12 @@ check "which the message does not give away" sh -c "! grep -q $(fingerprint five
 found weak.conf "$@" --set Approvals=1 --set Encrypt=no
 check "a lower threshold is a warning" described weak.conf 'warning: acme alone can sign'
 check "so is plaintext" described weak.conf 'warning: .*plaintext'
+found half.conf "$@" --set Approvals=2
+check "so is one that is no majority" described half.conf 'warning: .*no majority'
+{ sed '/^#: Fingerprint/d' agreed.conf && printf '\n[Admin]\nId = 9\nSignKey = %s\n' "$(sed -n 's/^Admin = //p' eve.card)"; } >stranger.conf
+check "so is an administrator without a name" described stranger.conf 'warning: 1 administrators .* no organisation'
+sed '/^#: Fingerprint/d; s/^#: Role = delta/#: Role = acme/' agreed.conf >borrowed.conf
+check "so is a client with another's role" described borrowed.conf 'warning: .*delta.* rights of .* acme'
 found heavy.conf "$@" eve.card --weights 2,2,2,2,3 --set Faults=2
 check "so is a party that outweighs the others" described heavy.conf 'warning: the others must trust eve'
 found again.conf "$@"
@@ -50,6 +56,8 @@ same_card() { [ "$(pbftctl check "$1" 2>&1 | sed 1d)" = "$(pbftctl check acme.ca
 check "a card survives CRLF, a byte-order mark and blank lines" same_card windows.card
 { echo 'Dear all,' && sed 's/^/> /' acme.card | fold -s -w 72 && echo 'Regards'; } >quoted.card
 check "and being quoted and folded in a message" same_card quoted.card
+cp acme.card acme.card.txt
+check "a renamed card is not taken for a machine" found renamed.conf acme.card.txt birch.card cedar.card delta.card
 sed 's/acme.example/acne.example/' acme.card >damaged.card
 check "damage is named" exits 1 'damaged.card.*\(damaged\|changed\)' pbftctl init damaged.card birch.card
 head -n -1 acme.card >short.card

@@ -91,6 +91,14 @@ has_voter() { as delta pbftctl members && grep -q '^epoch 2' out; }
 check "the new machine becomes a voter" within 180 has_voter
 kill "$(cat pid.3)"
 
+as acme pbftctl apply client 200 "$(pbftctl genkey | pbftctl pubkey)"
+check "a change that the replicas would refuse is not passed around" grep -q 'refused: the cluster has roles' err
+# This card has the name and the client's key of birch, and another administrator.
+mkdir forger && cp birch/cluster/client.key forger && (umask 077 && pbftctl genkey >forger/admin.key)
+pbftctl card birch "$(address 6)" -o forger >out && cp birch.card mail/forged.card
+as acme pbftctl invite ../mail/forged.card --replace "$(address 2)"
+check "a card cannot take another's name" grep -q 'may be forged' err
+
 must as shop pbftctl card shop
 must send shop shop.card
 as birch pbftctl invite ../mail/shop.card --client
@@ -109,7 +117,7 @@ check "and no others" grep -q 'permission denied' err
 check "no write has failed" wait $load
 cp acked mail
 check "none of the $(wc -l <acked) is lost" as delta pbft-kv -t 120 verify ../mail/acked
-must as shop pbft-kv -t 120 receipt /acme/first
+must as shop sh -c 'pbft-kv -t 120 receipt /acme/first | cat'
 cp out proof
 check "the founding file verifies a receipt" sh -c 'pbftctl verify proof -c mail/founding.conf | grep -q "^author  *acme "'
 leaked() { cat ./*/cluster/*.key ./*/m?/*.key | grep -qrFf - mail; }

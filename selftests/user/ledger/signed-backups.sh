@@ -51,6 +51,7 @@ mkdir forger && cd forger || exit 1
 cd .. && unsigned forged >invented
 check "init refuses a chain of the forger's own" refused 'another cluster' forged
 check "so does snapshot verify, without an option" exits 1 'another cluster' pbftctl snapshot verify forged
+check "also without its signatures" exits 1 'belongs to cluster' pbftctl snapshot verify invented
 ctl init a b c d -o new --from forged --unconfirmed && ctl check new/cluster.conf
 check "a cluster that takes it all the same says so for ever" grep -q UNCONFIRMED out
 
@@ -63,6 +64,7 @@ lies endless
 check "so is an endless one" saves 'too much\|too slow'
 lies stalled
 check "so is one that never comes" saves 'too slow'
+check "it cannot use up the timeout" retry 120 ctl snapshot save backup --timeout 3.9
 stop 3
 check "and a replica may be down" saves ''
 

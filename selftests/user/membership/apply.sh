@@ -55,9 +55,10 @@ check "and changes nothing" prints 0 'change 6:' members
 check "two are" prints 0 'change 7:' apply name 100 boss -k second.key -k cluster/admin.key
 
 ctl snapshot save m0 saved || bail "no snapshot: $(cat err)"
-env PBFT_CLUSTER=cluster/cluster.conf PBFT_KEY=cluster/client.key pbftctl snapshot verify saved >out 2>err
+head -c "$(grep -abo 'kpbft snapshot v1' saved | tail -n 1 | cut -d : -f 1)" saved >unsigned
+env PBFT_CLUSTER=cluster/cluster.conf PBFT_KEY=cluster/client.key pbftctl snapshot verify unsigned >out 2>err
 check "verify says that it has asked no replica" grep -q 'no replica was asked.*-c cluster/cluster.conf' err
-check "its advice works" prints 0 'A correct replica confirms' snapshot verify saved -c cluster/cluster.conf
+check "its advice works" prints 0 'A correct replica confirms' snapshot verify unsigned -c cluster/cluster.conf
 check "and has no such warning" [ ! -s err ]
 
 restore saved --service "$dir/service/counter.so"

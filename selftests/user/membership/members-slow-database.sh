@@ -19,6 +19,7 @@ all_ready
 for m in 0 1 2 3; do
 	logs $m 'switching to the cluster file' || bail "replica $m has no membership"
 	logs $m 'cluster version is now' || bail "replica $m is not up"
+	within 120 grep -q Fingerprint db.$m/members/cluster.conf || bail "replica $m has no fingerprint"
 done
 (umask 077 && ctl genkey >keys/client-110.key)
 signed one client 110 "$(ctl pubkey keys/client-110.key)" revoke 101 || bail "no change"

@@ -59,7 +59,7 @@ check "a name of two clients is refused" exits 1 'both have' pbftctl change -c c
 check "so is a number as a name" exits 1 'not the name' pbftctl change -c cluster/cluster.conf name 100 7
 check "so is an unknown one" exits 1 'no client' pbftctl change -c cluster/cluster.conf revoke db9
 pbftctl change -c cluster/cluster.conf assign db2 app >next && ctl sign next -c cluster/cluster.conf
-check "sign shows the name" grep -q "client $id has the role app (db2)" out
+check "sign shows the name" grep -q "client $id (db2) has the role app" out
 agree assign db2 app && ctl doctor m0 --time 1
 check "doctor reports a role without a rule" grep -q 'role without a rule' out
 cp cluster/cluster.conf stale.conf

@@ -69,6 +69,6 @@ check "a replica starts although its list of members is damaged" logs 3 'pages a
 check "it repairs that list" is_repaired
 
 stop 3
-ctl snapshot save "$(db 3)" backup
+ctl snapshot save "$(db 3)" backup --stopped
 check "a stopped replica cannot know whether its state is confirmed" grep -q 'not known whether a quorum' err
 done_testing

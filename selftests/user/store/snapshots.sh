@@ -144,8 +144,8 @@ check "a peer logs the replica that was restored from a different snapshot" \
 check "the new cluster can be saved" snap save ./db.0 third
 
 next_epoch 3
-for i in 0 1; do snap restore first -c cluster.conf --db db.$i; done
-for i in 2 3; do snap restore third -c cluster.conf --db db.$i; done
+for i in 0 1; do snap restore first --unconfirmed -c cluster.conf --db db.$i || bail "$(cat err)"; done
+for i in 2 3; do snap restore third --unconfirmed -c cluster.conf --db db.$i || bail "$(cat err)"; done
 for i in 0 1 2 3; do start $i --genesis; done
 unanswered() { ! seconds=1 kv 100 get key8 2>/dev/null; }
 check "a cluster split evenly between two snapshots answers nothing" unanswered
@@ -162,5 +162,5 @@ kv 100 put key8 changed && caught_up
 stop_all
 sed -i 's/changed/chanGed/g' db.0/data.mdb
 check "a database with a damaged new value is not saved" \
-	refuses 'database is damaged' save ./db.0 fourth
+	refuses 'database is damaged' save ./db.0 fourth --stopped
 done_testing

@@ -19,6 +19,11 @@ for m in 0 1 2 3; do
 	pbftctl join "$(bundle $m)" --userspace --dir m$m >command.$m || bail "machine $m cannot join"
 done
 sed -i 's/^CheckpointInterval *=.*/CheckpointInterval = 4/' m3/r.conf
+run 3
+check "the daemon refuses a founding file that was edited" logs 3 'founding file was edited'
+within 120 gone "$(cat pid.3)"
+# The files of an earlier release have no fingerprint that would show it.
+sed -i '/^#: /d' m?/r.conf
 for m in 0 1 2 3; do run $m --journal-mode async --map-size 2M; done
 check "doctor reports a cluster file that was edited before the first start" \
 	finds 0 setting 'Replica 3 has CheckpointInterval = 4.*same cluster file.*cluster works without it, move that journal'

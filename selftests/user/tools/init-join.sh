@@ -70,13 +70,18 @@ check "join: a bundle may begin with an empty line" pasted sed '1i\ '
 check "join: a bundle may come from a YAML block" pasted sed -e 's/^/    /' -e '1ibundle: |'
 check "join: a bundle may be quoted in a mail" pasted sed -e 's/^/> /' -e '1iHello,' -e "\$aRegards"
 check "join: a bundle may have a code fence" pasted sed -e '1i~~~' -e "\$a~~~"
-check "join: a bundle may have lost its comments" pasted grep -v '^#'
+uncommented()
+{
+	grep -v '^#' cluster/clients.bundle >pasted && ctl join pasted --dir bare &&
+		cmp bare/client.key cluster/client.key && grep -v '^#' cluster/cluster.conf | cmp bare/cluster.conf -
+}
+check "join: a bundle may have lost its comments" uncommented
 cat "$(bundle 0)" "$(bundle 1)" >two
 check "join: two bundles in one file are refused" refuses 'several bundles' join two --dir none
 xargs <"$(bundle 0)" >one-line
 check "join: a bundle in one line is refused" refuses 'line breaks' join one-line --dir none
-sed '1s/format 1/format 2/' "$(bundle 0)" >future
-check "join: a later format is refused as such" refuses 'has format 2' join future --dir none
+sed '1s/format 1/format 3/' "$(bundle 0)" >future
+check "join: a later format is refused as such" refuses 'has format 3' join future --dir none
 sed 's/$/\r/' cluster/clients.bundle >mailed
 check "a client joins, also with a bundle that has CRLF" ctl join mailed --dir c
 

@@ -7,7 +7,7 @@
 # shellcheck source=selftests/user/libmembers.sh
 . "$USER_TEST/selftests/user/libmembers.sh"
 
-settings() { sed '/^$/q; /^Id =/d; /^Approvals =/d; /^Retain =/d' "$1"; }
+settings() { sed '/^$/q; /^Id =/d; /^Approvals =/d; /^Retain =/d; /^#: /d' "$1"; }
 
 # same_settings [KEY=VALUE]: does genconf write the settings that init does?
 same_settings()

@@ -56,7 +56,7 @@ includes()
 
 commands=$(pbftctl help | sed -n 's/^  \([a-z-]*\) .*/\1/p' | tr '\n' ' ')
 [ "${commands#*doctor*genkey}" != "$commands" ] || bail "pbftctl help has no commands"
-mvcc='range watch txn lease lock elect leader revision compact'
+mvcc='range watch txn lease lock elect leader revision compact log receipt'
 for shell in bash zsh; do
 	if ! command -v $shell >/dev/null; then
 		skip "completion in $shell" "there is no $shell"

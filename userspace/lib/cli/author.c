@@ -21,11 +21,12 @@ struct author_text author_text(const struct pbft_author *a)
 {
 	struct author_text w = { "unknown, because the write is older than the ledger" };
 
-	if (a->client)
-		sprintf(w.s, "%s (client %u, key %s)", a->name[0] ? a->name : "-", a->client,
-			a->key[0] ? a->key : "-");
+	if (a->name[0])
+		sprintf(w.s, "%s (client %u, key %s)", a->name, a->client, a->key);
+	else if (a->client)
+		sprintf(w.s, "client %u (key %s)", a->client, a->key[0] ? a->key : "unknown");
 	else if (a->key[0])
-		sprintf(w.s, "- (an open client, key %s)", a->key);
+		sprintf(w.s, "an open client (key %s)", a->key);
 	return w;
 }
 

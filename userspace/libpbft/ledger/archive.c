@@ -169,10 +169,14 @@ static int run_round(struct update *u)
 	if (w->tree.size - w->first.size >= PART_ENTRIES)
 		rc = archive_begin_part(w, &w->last.tree);
 	rc = rc ?: w->a.parts ? add_entries(u, w->tree.size, false) : BROKEN;
+	/* A verifier takes a gap before the first event of the first part for the archive's beginning. */
+	if (!rc && u->has_gap && w->number == 1)
+		rc = archive_begin_part(w, &w->last.tree) ?: add_entries(u, w->tree.size, false);
 	rc = rc == BROKEN ? begin_again(u) : rc;
 	first = w->number ? w->last.tree.size : w->first.size;
 	u->result->begins_late |= u->late && !w->a.parts;
 	u->result->hole |= u->has_gap;
+	u->has_gap = false;
 	rc = rc ?: archive_commit(w, span_of(&u->l.note), &u->l.chain);
 	u->result->entries += rc ? 0 : w->tree.size - first;
 	return rc;

@@ -94,7 +94,8 @@ static enum next parse_line(struct records *r, struct record *out)
 	report_error("%s: line %llu has no tab between key and value%s", r->in.path,
 		     (unsigned long long)r->pass.line,
 		     memchr(line, 0, min(len, sizeof(line))) ?
-		     "; for a dump made with -0 use -0, and for a snapshot pbftctl init --from" : "");
+		     "; for a dump made with -0 use -0, and for a snapshot pbftctl init --from" :
+		     len > 8 && !memcmp(line, "c2sp.org", 8) ? "; pbftctl verify checks a receipt" : "");
 	return NEXT_FAILED;
 }
 

@@ -147,7 +147,7 @@ static int try_voter(struct download *d, const struct pbft_node *voter)
 }
 
 /* The last voters are asked first, because the first is usually the primary. */
-static int try_all(struct download *d, u64 deadline)
+static int try_all(struct download *d)
 {
 	int rc = reach_checkpoint(d) ?: NEXT_VOTER;
 
@@ -158,12 +158,8 @@ static int try_all(struct download *d, u64 deadline)
 			continue;
 		pbft_node_endpoint(endpoint, &d->l.client->cluster->replicas[id]);
 		rc = try_voter(d, &d->l.client->cluster->replicas[id]);
-		if (rc != NEXT_VOTER)
-			break;
-		report_error("warning: no snapshot from replica %u (%s): %s", id, endpoint, d->err);
-		if (now_ns() >= deadline)
-			rc = pbft_explain(d->err, cluster_failed(d, -ETIMEDOUT),
-					  "timeout; no replica has sent a state that a quorum signs");
+		if (rc == NEXT_VOTER)
+			report_error("warning: no snapshot from replica %u (%s): %s", id, endpoint, d->err);
 	}
 	return rc;
 }
@@ -187,8 +183,13 @@ static int download(struct download *d, struct pbft_snap_output *out, u64 deadli
 	int rc;
 
 	progress_begin("saving");
-	while ((rc = try_all(d, deadline)) == NEXT_VOTER)
+	/* Each voter gets its turn, however much time a faulty one has wasted. */
+	while ((rc = try_all(d)) == NEXT_VOTER && now_ns() < deadline)
 		poll(NULL, 0, ROUND_PAUSE_MS);
+	if (rc == NEXT_VOTER) {
+		failed(d->cmd, "timeout; no replica has sent a state that a quorum signs");
+		return EXIT_TIMEOUT;
+	}
 	rc = rc ?: append_proof(d->cmd, d->fd, &d->info, span_of(&d->l.note), d->l.chain.text) ?:
 	     check_signatures(d->cmd, &d->info, (struct pbft_trust){ d->l.chain.fingerprint, NULL }, &known) ?:
 	     out->file.path ? 0 : copy_to_pipe(d, out->file.fd);

@@ -208,6 +208,8 @@ int run_save(const struct command *cmd, int argc, char **argv)
 
 	if (!rc && !pos[1] && (dir || s.last || s.stopped))
 		return usage_error(cmd, "--db, --last-checkpoint and --stopped need a replica's name before the file, as in \"pbftctl snapshot save r FILE\"");
+	if (!rc && !pos[1] && !strcmp(pos[0], "r"))
+		return usage_error(cmd, "the file is missing after the replica's name; a file of that name is ./r");
 	if (!rc && pos[1] && (l.cluster_file || l.key_file))
 		return usage_error(cmd, "-c and -k do not go with a replica's name: name only the file");
 	rc = rc ?: pos[1] ? find_database(&s.db, cmd, pos[0], dir) : 0;

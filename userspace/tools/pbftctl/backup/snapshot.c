@@ -198,6 +198,14 @@ int verify_snapshot(const struct command *cmd, const char *path, struct pbft_sna
 	return rc;
 }
 
+static int check_cluster(const struct command *cmd, const struct pbft_cluster *c,
+			 const struct pbft_snap_info *info)
+{
+	return c->cfg.cluster == info->cluster ? 0 :
+	       failed(cmd, "the snapshot belongs to cluster 0x%" PRIx64 ", but the cluster file describes cluster 0x%" PRIx64,
+		      info->cluster, c->cfg.cluster);
+}
+
 static int attest(const struct command *cmd, const struct pbft_cluster *c, const char *key_path,
 		  const struct pbft_snap_info *info, u64 timeout)
 {
@@ -205,9 +213,8 @@ static int attest(const struct command *cmd, const struct pbft_cluster *c, const
 	struct pbft_client *client;
 	int rc;
 
-	if (c->cfg.cluster != info->cluster)
-		return failed(cmd, "the snapshot belongs to cluster 0x%" PRIx64 ", but the cluster file describes cluster 0x%" PRIx64,
-			      info->cluster, c->cfg.cluster);
+	if (check_cluster(cmd, c, info))
+		return EXIT_FAILED;
 	if (c->cfg.epoch == info->epoch && info->head.seq % c->cfg.k)
 		return failed(cmd, "the file is intact, but replicas confirm only checkpoints, and batch %" PRIu64 " is not one: save a running replica, or use --last-checkpoint",
 			      info->head.seq);
@@ -253,12 +260,15 @@ static int run_verify(const struct command *cmd, int argc, char **argv)
 	rc = rc ?: (asks ? find_cluster(cmd, &c, cluster) : 0) ?: verify_snapshot(cmd, path, &info);
 	if (!rc && asks && info.etcd.revision)
 		rc = failed(cmd, "no cluster can confirm a snapshot of etcd: leave out -c and -k");
-	if (!rc && info.proof.len && (asks || usual_cluster_file()))
-		rc = (asks ? 0 : find_cluster(cmd, &c, NULL)) ?:
-		     check_signatures(cmd, &info, pbft_snap_trust(&c, &info), &known);
+	if (!rc && !asks && !info.etcd.revision && usual_cluster_file())
+		rc = find_cluster(cmd, &c, NULL);
+	if (!rc && c.n_replicas && info.proof.len)
+		rc = check_signatures(cmd, &info, pbft_snap_trust(&c, &info), &known);
 	else if (!rc && asks)
 		rc = attest(cmd, &c, key, &info, deadline - began) ?:
 		     check_epoch(cmd, &c, &info, &known.confirmed);
+	else if (!rc && c.n_replicas && !pbft_descends_from(&c, &info))
+		rc = check_cluster(cmd, &c, &info);
 	if (!rc)
 		print_info(stdout, &info, &known);
 	/* In JSON, the field "attested" says this. */
@@ -344,8 +354,8 @@ static const struct command actions[] = {
 		"every write that was acknowledged before, although replicas are down or lie.\n"
 		"  -c, --cluster FILE  the cluster file\n"
 		"  -k, --key FILE      the private key of the client\n"
-		"  --timeout SECONDS   exit with status 3 if no transfer has begun within this\n"
-		"                      time, or no quorum has signed; default 60\n"
+		"  --timeout SECONDS   exit with status 3 after this time, but only when\n"
+		"                      each voter has been asked; default 60\n"
 		"With NAME it runs on that replica's machine, and saves its next checkpoint.\n"
 		"  --db DIR            the database, if NAME is an instance and not a systemd service\n"
 		"  --last-checkpoint   save the last checkpoint instead, without waiting\n"

@@ -43,6 +43,13 @@ static void print_receipt(const struct pbft_proved *p)
 	print_json(o);
 }
 
+static const char *other_form(struct span text)
+{
+	if (span_skip(&text, PBFT_SNAP_MAGIC))
+		return "a snapshot in a pipe needs \"pbftctl snapshot verify -\"";
+	return span_skip(&text, "{") ? "it is JSON: save its member receipt as a file" : NULL;
+}
+
 static int verify_receipt(const struct command *cmd, const char *path, const struct pbft_trust *trust)
 {
 	char why[PBFT_PROOF_WHY_MAX] = "out of memory";
@@ -54,7 +61,7 @@ static int verify_receipt(const struct command *cmd, const char *path, const str
 	if (rc)
 		return failed(cmd, "%s: %s", path, strerror(-rc));
 	if (pbft_receipt_read(&p, (struct span){ (char *)text, len }, trust, why))
-		rc = failed(cmd, "%s proves nothing: %s", path, why);
+		rc = failed(cmd, "%s proves nothing: %s", path, other_form((struct span){ (char *)text, len }) ?: why);
 	else
 		print_receipt(&p);
 	pbft_proved_free(&p);

@@ -14,15 +14,15 @@ struct audit {
 	} first, last;			/* of the events */
 	bool begins_late;
 	struct json_object *holes;	/* an array of sentences */
-	/*
-	 * The last compaction by a client. Only the next gap, or the entries that a part lacks before
-	 * its first event, can be its doing.
-	 */
-	struct pbft_ledger_entry compaction;
-	bool blames;
+	/* The compactions by clients since the last event, which may have made the next hole. */
+	struct json_object *suspects;
+	bool in_hole;			/* no event has followed the last hole yet */
+	struct pbft_part part, before;
+	u32 number;			/* of @part */
+	bool repeats;			/* it has grown through the very tree with which @before ends */
 };
 
-static void __printf(2, 3) add_hole(struct audit *t, const char *fmt, ...)
+static void __printf(2, 3) add_sentence(struct json_object *list, const char *fmt, ...)
 {
 	char text[512];
 	va_list ap;
@@ -30,15 +30,24 @@ static void __printf(2, 3) add_hole(struct audit *t, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	json_object_array_add(t->holes, json_object_new_string(text));
+	json_object_array_add(list, json_object_new_string(text));
 }
 
-static void blame(struct audit *t)
+/* After a hole, the suspects are listed with it. Any others are innocent. */
+static void judge_suspects(struct audit *t)
 {
-	const struct pbft_author a = pbft_author_of(&t->compaction.author);
+	const size_t count = json_object_array_length(t->suspects);
 
-	add_hole(t, "%s has compacted the history to revision %" PRIu64 " at %s", author_text(&a).s,
-		 t->compaction.revision, utc_text(a.time).s);
+	for (size_t i = 0; t->in_hole && i < count; i++)
+		json_object_array_add(t->holes, json_object_get(json_object_array_get_idx(t->suspects, i)));
+	if (count)
+		json_object_array_del_idx(t->suspects, 0, count);
+	t->in_hole = false;
+}
+
+static bool is_same_tree(const struct pbft_frontier *a, const struct pbft_frontier *b)
+{
+	return a->size == b->size && pbft_frontier_has_head(a, pbft_frontier_head(b));
 }
 
 static void visit(struct pbft_archive *a, const struct pbft_ledger_entry *e, bool has_value)
@@ -47,55 +56,72 @@ static void visit(struct pbft_archive *a, const struct pbft_ledger_entry *e, boo
 
 	progress_record();
 	t->entries++;
+	t->repeats |= is_same_tree(&t->part.tree, &t->before.tree);
 	if (e->kind <= PBFT_ENTRY_DELETE) {
 		t->last = (struct moment){ e->revision, e->author.time };
 		t->first = t->events++ ? t->first : t->last;
 		t->puts += e->kind == PBFT_ENTRY_PUT;
 		t->values += has_value;
-		t->blames = false;
-	} else if (e->kind == PBFT_ENTRY_COMPACT) {
-		t->compaction = *e;
-		if (t->blames)
-			blame(t);
-	} else if (e->kind == PBFT_ENTRY_GAP && t->events) {
-		add_hole(t, "the events between the revisions %" PRIu64 " and %" PRIu64 " were compacted before anybody had sealed them",
-			 t->last.revision, e->revision);
-		if (t->compaction.revision == e->revision && !t->blames)
-			blame(t);
+		judge_suspects(t);
+	} else if (e->kind == PBFT_ENTRY_COMPACT && e->revision > t->last.revision) {
+		const struct pbft_author by = pbft_author_of(&e->author);
+
+		add_sentence(t->suspects, "%s has compacted the history to revision %" PRIu64 " at %s",
+			     author_text(&by).s, e->revision, utc_text(by.time).s);
+	} else if (e->kind == PBFT_ENTRY_GAP && (t->events || t->number > 1)) {
+		add_sentence(t->holes, "the events between the revisions %" PRIu64 " and %" PRIu64 " were compacted before anybody had sealed them",
+			     t->last.revision, e->revision);
+		t->in_hole = true;
 	} else if (e->kind == PBFT_ENTRY_GAP) {
 		t->begins_late = true;
 	}
 }
 
-static void compare(struct audit *t, u32 number, const struct pbft_frontier *end,
-		    const struct pbft_frontier *first)
+/* The signers of a part vouch for the earlier ones only if it continues them. */
+static void note_break(struct audit *t)
 {
-	t->blames = first->size > end->size;
-	if (t->blames)
-		add_hole(t, "%" PRIu64 " entries are missing before part %u, after revision %" PRIu64,
-			 first->size - end->size, number, t->last.revision);
-	else if (!pbft_frontier_has_head(first, pbft_frontier_head(end)))
-		add_hole(t, "part %u does not continue part %u: the history has forked, as when all machines go back to copies of their disks",
-			 number, number - 1);
+	const u64 first = t->part.first.size, end = t->before.tree.size;
+	const u32 epoch = t->before.signers.roster.epoch;
+
+	t->in_hole |= first > end;
+	if (first > end)
+		add_sentence(t->holes, "%" PRIu64 " entries, which are changes, receipts or compactions, are missing after revision %" PRIu64 ", with which part %u ends; that was signed in epoch %u",
+			     first - end, t->last.revision, t->number - 1, epoch);
+	else if (!is_same_tree(&t->part.first, &t->before.tree))
+		add_sentence(t->holes, "part %u does not continue part %u, which was signed in epoch %u: the history has forked, as when all machines go back to copies of their disks",
+			     t->number, t->number - 1, epoch);
 }
 
-static int read_parts(struct audit *t, struct pbft_part *p, char *why)
+static int check_part(const struct audit *t, char *why)
 {
-	struct pbft_frontier end;
+	const struct pbft_part *p = &t->part, *before = &t->before;
+
+	if (p->has_tail)
+		return pbft_invalid(why, "part %u ends with lines that nobody has signed; if pbft-kv log was interrupted, run it again",
+				    t->number);
+	if (p->first.size < before->tree.size &&
+	    (t->repeats || is_same_tree(&p->tree, &before->tree) ||
+	     (p->tree.size && is_same_tree(&p->tree, &before->first))))
+		return pbft_invalid(why, "part %u repeats entries of the part before it, or belongs before that",
+				    t->number);
+	return 0;
+}
+
+static int read_parts(struct audit *t, char *why)
+{
 	struct pbft_statement head;
 	int rc = 0;
 
-	for (u32 number = 1; !rc && number <= t->a.parts; number++) {
-		end = p->tree;
-		rc = pbft_part_open(p, &head, &t->a, number, why);
-		if (!rc && number > 1)
-			compare(t, number, &end, &p->first);
-		t->begins_late |= number == 1 && p->first.size;
-		rc = rc ?: pbft_part_read(p, &t->a, number, why);
-		if (!rc && p->has_tail)
-			rc = pbft_invalid(why, "part %u ends with lines that nobody has signed; if pbft-kv log was interrupted, run it again",
-					  number);
+	for (t->number = 1; !rc && t->number <= t->a.parts; t->number++) {
+		t->before = t->part;
+		t->repeats = false;
+		rc = pbft_part_open(&t->part, &head, &t->a, t->number, why);
+		if (!rc && t->number > 1)
+			note_break(t);
+		t->begins_late |= t->number == 1 && t->part.first.size;
+		rc = rc ?: pbft_part_read(&t->part, &t->a, t->number, why) ?: check_part(t, why);
 	}
+	judge_suspects(t);
 	return rc;
 }
 
@@ -137,22 +163,22 @@ static void print_audit(struct audit *t, const struct pbft_signers *signers)
 int verify_archive(const struct command *cmd, const char *dir, const struct pbft_trust *trust)
 {
 	char why[PBFT_PROOF_WHY_MAX] = "out of memory";
-	struct audit t = { .holes = json_object_new_array() };
-	struct pbft_part p = {};
+	struct audit t = { .holes = json_object_new_array(), .suspects = json_object_new_array() };
 	int rc = pbft_archive_open(&t.a, dir, LOCK_SH, why);
 
 	t.a.visit = visit;
 	progress_begin("verifying");
 	rc = rc ?: !t.a.parts ? pbft_invalid(why, "it is no archive, or has no part yet") :
-	     pbft_chain_read(&t.a.chain, span_of_string(t.a.rosters), trust, why) ?: read_parts(&t, &p, why);
+	     pbft_chain_read(&t.a.chain, span_of_string(t.a.rosters), trust, why) ?: read_parts(&t, why);
 	progress_end();
 	if (rc) {
 		rc = failed(cmd, "%s proves nothing: %s", dir, why);
 	} else {
-		(wants_json ? print_audit_json : print_audit)(&t, &p.signers);
+		(wants_json ? print_audit_json : print_audit)(&t, &t.part.signers);
 		rc = json_object_array_length(t.holes) ? EXIT_FINDINGS : 0;
 	}
 	json_object_put(t.holes);
+	json_object_put(t.suspects);
 	pbft_archive_close(&t.a);
 	return rc;
 }

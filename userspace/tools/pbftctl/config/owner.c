@@ -9,11 +9,27 @@
 
 #define CARD_MAX	(1u << 20)	/* bytes, with the message around the card */
 
-bool names_card(const char *path)
+static bool has_card_suffix(const char *path)
 {
 	const char *suffix = strrchr(path, '.');
 
 	return suffix && !strcmp(suffix, CARD_SUFFIX);
+}
+
+/* Mail programs rename files. */
+bool names_card(const char *path)
+{
+	bool is_card = has_card_suffix(path);
+	struct stat sb;
+	size_t len;
+	u8 *text;
+
+	if (is_card || stat(path, &sb) || !S_ISREG(sb.st_mode) || pbft_file_read(path, CARD_MAX, &text, &len))
+		return is_card;
+	is_card = memmem(text, len, PBFT_CARD_MARK, strlen(PBFT_CARD_MARK));
+	explicit_bzero(text, len);
+	free(text);
+	return is_card;
 }
 
 int load_card(const struct command *cmd, struct pbft_card *card, const char *path)
@@ -139,7 +155,7 @@ static int find_card(const struct owner *o, struct pbft_card *card)
 	int rc = 0;
 
 	while (!rc && !found && dir && (e = readdir(dir))) {
-		if (!names_card(e->d_name))
+		if (!has_card_suffix(e->d_name))
 			continue;
 		rc = load_card(o->cmd, card, pbft_path_in(o->dir, e->d_name).s);
 		found = !memcmp(card->admin, o->card.admin, 32) || !memcmp(card->client, o->card.client, 32);

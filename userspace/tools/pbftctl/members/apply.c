@@ -113,7 +113,8 @@ bool lacks_signatures(const struct signing *s, char *lacking)
 	const u32 needed = signatures_needed(s);
 
 	if (needed)
-		sprintf(lacking, "%u more of the %u administrators must sign", needed, s->before->n_admins);
+		sprintf(lacking, "%u more of the %u administrators must sign%s", needed,
+			s->before->n_admins, newcomer_text(s));
 	return needed || lockout_check_signers(&s->ch, &s->proofs, s->before, s->after, lacking);
 }
 
@@ -126,7 +127,7 @@ static int conclude(const struct apply *a, struct admin_session *session)
 		print_steps(stdout, s);
 	fflush(stdout);
 	if (lacks_signatures(s, lacking))
-		return pass_on(s, lacking, &a->options);
+		return admin_check_steps(session, &s->ch) ?: pass_on(s, lacking, &a->options);
 	return admin_carry_out(session, &s->ch, &s->proofs, wants_json ? signing_json(s) : NULL);
 }
 

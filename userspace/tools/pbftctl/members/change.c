@@ -174,6 +174,12 @@ u32 signatures_needed(const struct signing *s)
 	return s->before->approvals - min(s->before->approvals, s->ch.n_signed);
 }
 
+const char *newcomer_text(const struct signing *s)
+{
+	return lockout_unproven(&s->ch, &s->proofs, s->before, s->after) ?
+	       ", and so must the new administrator" : "";
+}
+
 static const struct pbft_node *admin_by_id(const struct pbft_cluster *c, u64 id)
 {
 	for (u32 i = 0; i < c->n_admins; i++)
@@ -212,12 +218,12 @@ static const char *describe_step(const struct pbft_cluster *c, const struct pbft
 		description = "the role $1 has a share of $2 of the replicas' time";
 	if (step->kind == pbft_step_kind("share") && !strncmp(step->arg[1], "100", 3))
 		description = "the role $1 has no limit on its time";
-	for (const char *at = description; *at; at++)
+	for (const char *at = description; *at; at++) {
 		out += *at == '$' ? sprintf(out, "%.*s", PBFT_PREFIX_TEXT_SIZE, step->arg[*++at - '1']) :
 				    sprintf(out, "%c", *at);
-	if (subject && subject->name[0])
-		sprintf(out, step->kind == pbft_step_kind("owner") ? " (so far to %s)" : " (%s)",
-			subject->name);
+		if (subject && subject->name[0] && at > description && !strncmp(at - 1, "$1", 2))
+			out += sprintf(out, " (%s)", subject->name);
+	}
 	return text;
 }
 
@@ -303,7 +309,7 @@ static void print_change(FILE *f, const struct signing *s)
 		fprintf(f, "%s%s", i ? ", " : "",
 			label_of("admin", admin_by_id(s->before, ch->signature[i].admin)).s);
 	if (signatures_needed(s))
-		fprintf(f, "; %u more must sign\n", signatures_needed(s));
+		fprintf(f, "; %u more must sign%s\n", signatures_needed(s), newcomer_text(s));
 	else
 		fprintf(f, "; %s\n", *lockout_text(s) ? lockout_text(s) : "it can be submitted");
 }

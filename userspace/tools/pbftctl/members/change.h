@@ -57,6 +57,8 @@ int sign_with(struct signing *s, const char *key_path);
 int write_change(const struct signing *s, const char *path);
 /* Return how many more administrators must sign. */
 u32 signatures_needed(const struct signing *s);
+/* Return a clause about a new administrator who has yet to sign, or an empty string. */
+const char *newcomer_text(const struct signing *s);
 void print_steps(FILE *f, const struct signing *s);
 /* Describe the steps and the signatures. */
 struct json_object *signing_json(const struct signing *s);

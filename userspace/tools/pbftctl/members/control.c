@@ -66,11 +66,48 @@ static u64 of_same_owner(const struct pbft_node *nodes, u32 count, u32 i)
 	return set;
 }
 
+/* Among organisations, all keys without an owner may be those of one of them. */
+static void warn_of_strangers(const struct command *cmd, const struct pbft_cluster *c)
+{
+	u32 named = 0, strangers = 0;
+
+	for (u32 i = 0; i < c->n_admins; i++)
+		named += !!c->admins[i].name[0];
+	for (u32 i = 0; i < c->n_replicas; i++)
+		strangers += !c->replicas[i].name[0];
+	if (named < 2)
+		return;
+	if (strangers || named < c->n_admins)
+		failed(cmd, "warning: %u administrators and %u voters belong to no organisation, so find out who has their keys",
+		       c->n_admins - named, strangers);
+	if (2 * c->approvals <= c->n_admins)
+		failed(cmd, "warning: a change needs only %u of the %u administrators, which is no majority",
+		       c->approvals, c->n_admins);
+}
+
+static bool is_organisation(const struct pbft_cluster *c, const char *name)
+{
+	for (u32 i = 0; *name && i < c->n_admins; i++)
+		if (!strcasecmp(c->admins[i].name, name))
+			return true;
+	return false;
+}
+
+static void warn_of_borrowed_roles(const struct command *cmd, const struct pbft_cluster *c)
+{
+	for (const struct pbft_node *n = c->clients; n < c->clients + c->n_clients; n++)
+		if (pbft_cluster_is_founding(c) && is_organisation(c, n->role) && strcmp(n->name, n->role))
+			failed(cmd, "warning: %s has the rights of the organisation %s", label_of("client", n).s,
+			       n->role);
+}
+
 void warn_of_owners(const struct command *cmd, const struct pbft_cluster *c)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&c->cfg);
 	u64 set;
 
+	warn_of_strangers(cmd, c);
+	warn_of_borrowed_roles(cmd, c);
 	for (u32 i = 0; i < c->n_replicas; i++) {
 		set = of_same_owner(c->replicas, c->n_replicas, i);
 		if (set && __ffs64(set) == i && pbft_weight(v, set) > v->byzantine)
@@ -115,7 +152,7 @@ static void print_start(const struct pbft_cluster *c)
 	       pbft_digest_text(&r->snapshot).s);
 	if (pbft_digest_is_set(&r->from))
 		printf("  of the cluster with the fingerprint %s\n", pbft_digest_text(&r->from).s);
-	printf("  %s\n", r->confirmed ? "signed by a quorum of that cluster" :
+	printf("  %s\n", r->confirmed ? "said to be signed by a quorum of that cluster, which join --restore checks" :
 					"UNCONFIRMED: no quorum has signed it, so it may be forged");
 	printf("  restored at %s, above revision %" PRIu64 " and client %u\n",
 	       r->time ? timestamp_text(r->time).s : "its own time", r->revision, r->last_client);
@@ -152,7 +189,7 @@ static void print_clients(const struct pbft_cluster *c, const struct pbft_member
 	if (c->open_clients)
 		puts("anybody may use the service without being registered, because of OpenClients");
 	if (m->now)
-		print_roles(m);
+		print_roles(m, m->bytes || !pbft_digest_is_set(&c->restored.snapshot));
 	else
 		puts("the roles of these clients are in the cluster: pbftctl members shows them");
 }

@@ -88,13 +88,23 @@ static bool keeps_a_client(const struct pbft_cluster *before, const struct pbft_
 	return false;
 }
 
-int lockout_check_signers(const struct pbft_change *ch, const struct key_proofs *proofs,
-			  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why)
+const struct pbft_node *lockout_unproven(const struct pbft_change *ch, const struct key_proofs *proofs,
+					 const struct pbft_cluster *before, const struct pbft_cluster *after)
 {
 	for (const struct pbft_node *a = after->admins; a < after->admins + after->n_admins; a++)
 		if (!pbft_cluster_admin(before, a->sign_key) && !has_signed(ch, proofs, a))
-			return pbft_refusal(why, "admin %u must also sign with the new key, to prove possession of it; the SignKey in the change must be the output of pbftctl pubkey --sign",
-					    a->id);
+			return a;
+	return NULL;
+}
+
+int lockout_check_signers(const struct pbft_change *ch, const struct key_proofs *proofs,
+			  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why)
+{
+	const struct pbft_node *a = lockout_unproven(ch, proofs, before, after);
+
+	if (a)
+		return pbft_refusal(why, "admin %u must also sign with the new key, to prove possession of it, by pbftctl sign with a member's cluster file; a SignKey that is not from a card must be the output of pbftctl pubkey --sign",
+				    a->id);
 	if (!lockout_proven(ch, proofs, after))
 		return pbft_refusal(why, "an administrator who remains must also sign, to prove that the cluster can still be changed");
 	return 0;

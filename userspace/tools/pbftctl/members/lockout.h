@@ -40,6 +40,9 @@ int key_proofs_add(struct key_proofs *proofs, const struct pbft_change *ch, u32 
  */
 int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
 		  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why);
+/* Return an administrator whom the change adds, and who has not signed it, or NULL. */
+const struct pbft_node *lockout_unproven(const struct pbft_change *ch, const struct key_proofs *proofs,
+					 const struct pbft_cluster *before, const struct pbft_cluster *after);
 /* The part of lockout_check() that further signatures can satisfy. */
 int lockout_check_signers(const struct pbft_change *ch, const struct key_proofs *proofs,
 			  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why);

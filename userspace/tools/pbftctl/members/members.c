@@ -239,7 +239,7 @@ static int print_members(const struct pbft_members *m, struct json_object *json)
 		printf("cluster version %u\n", m->version);
 	if (c->retain)
 		printf("Retain = %s\n", pbft_value_text(where, PBFT_VALUE_RETENTION, c->retain));
-	print_roles(m);
+	print_roles(m, true);
 	if (m->next)
 		puts(describe_pending(m));
 	return 0;
@@ -530,6 +530,26 @@ int admin_submit(struct admin_session *s, const struct pbft_change *ch)
 	struct pbft_members then = { 0 };
 	const int rc = simulate_change(t, ch, &then) ?: submit_change(t, ch, &then) ?: fetch(t);
 
+	pbft_members_free(&then);
+	return rc;
+}
+
+int admin_check_steps(struct admin_session *s, const struct pbft_change *ch)
+{
+	const struct pbft_log_head head = { .seq = 1, .time = clock_ns(CLOCK_REALTIME) };
+	char why[PBFT_REFUSAL_MAX] = "out of memory";
+	struct connection *t = &s->t;
+	struct pbft_members then = {};
+	int rc;
+
+	if (!t->m.now || t->m.next || !ch->n_signed)
+		return 0;
+	rc = fetch_version(t);
+	then.version = t->m.version;
+	if (!rc && !pbft_members_decode(&then, t->m.bytes, t->m.len))
+		then.now->approvals = min(then.now->approvals, ch->n_signed);
+	if (!rc && (!then.now || pbft_members_change(&then, ch, &head, why)))
+		rc = failed(t->cmd, "refused: %s", why);
 	pbft_members_free(&then);
 	return rc;
 }

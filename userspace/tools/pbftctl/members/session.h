@@ -32,6 +32,8 @@ const struct pbft_cluster *admin_cluster(const struct admin_session *s);
 /* Like admin_cluster(), for the whole membership. */
 const struct pbft_members *admin_members(const struct admin_session *s);
 struct pbft_client *admin_client(const struct admin_session *s);
+/* Refuse a change that the replicas would refuse even with more signatures. */
+int admin_check_steps(struct admin_session *s, const struct pbft_change *ch);
 /* Submit the signed change @ch. This does not wait for a new epoch. */
 int admin_submit(struct admin_session *s, const struct pbft_change *ch);
 /*

@@ -6,7 +6,8 @@
 #include "lib/membership/members.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
-void print_roles(const struct pbft_members *m);
+/* Unless they are @complete, the roles also have the rules of a snapshot. */
+void print_roles(const struct pbft_members *m, bool complete);
 /* Add the fields "roles" and "unrestricted" to @o. */
 void put_roles(struct json_object *o, const struct pbft_members *m);
 /* Warn if @role, which may be NULL, allows nothing. Often its name is mistyped. */

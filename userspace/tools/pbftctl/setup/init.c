@@ -76,6 +76,8 @@ static void report_restore(const struct init *in)
 	printf("It has Approvals = %u, and %s.\n", c->approvals, founding_keeps_admins(&in->f) ?
 	       "the administrators of the saved cluster, who keep their keys" :
 	       "new administrators' keys in the place of the old ones");
+	if (old->cfg.crash_only && !c->cfg.crash_only)
+		printf("It tolerates Byzantine faults: for the saved cluster's model, give --set FaultModel=crash.\n");
 	if (!pbft_weighted(PBFT_VOTERS(&c->cfg)))
 		return;
 	printf("Its voters have the weights");
@@ -232,7 +234,7 @@ static int check_arguments(const struct founding *f, const char *const *args)
 {
 	for (const char *const *arg = args; *arg; arg++)
 		if (names_card(*arg) != names_card(*args))
-			return usage_error(f->cmd, "%s is a card, and %s is not, because a card's name ends in " CARD_SUFFIX ": give only cards or only machines; pbftctl card makes a card for your own machines",
+			return usage_error(f->cmd, "%s is a card, and %s is not: give only cards or only machines; pbftctl card makes a card for your own machines",
 					   names_card(*arg) ? *arg : *args, names_card(*arg) ? *args : *arg);
 	if (!f->saved.path && (f->saved.cluster_file || f->saved.unconfirmed))
 		return usage_error(f->cmd, "-c and --unconfirmed are about the snapshot of --from");

@@ -2,8 +2,11 @@
 /* Invites a card: proposes what it has and the cluster lacks. No private key is involved. */
 #include "invite.h"
 
-/* Anybody can make a card with any name, so it must not get what the cluster has under that name. */
-static const char *holder_of_name(const struct pbft_members *m, const char *name)
+/*
+ * Anybody can make a card with any name and any client's public key, so it must not get what the
+ * cluster has under that name. Only a client may come back as an organisation.
+ */
+static const char *holder_of_name(const struct pbft_members *m, const char *name, bool has_client)
 {
 	const struct pbft_cluster *c = m->now;
 
@@ -13,6 +16,8 @@ static const char *holder_of_name(const struct pbft_members *m, const char *name
 	for (u32 i = 0; i < pbft_cluster_members(c); i++)
 		if (!strcasecmp(c->replicas[i].name, name))
 			return "the owner of a machine";
+	if (has_client)
+		return NULL;
 	for (u32 i = 0; i < c->n_clients; i++)
 		if (!c->clients[i].removed && !strcasecmp(c->clients[i].name, name))
 			return "a client with another key";
@@ -65,8 +70,8 @@ static int add_card(struct invite *v, const struct pbft_card *card)
 	const struct pbft_members *m = admin_members(v->session);
 	const struct pbft_node *admin = pbft_cluster_admin(m->now, card->admin);
 	const struct pbft_node *client = pbft_cluster_by_key(m->now, card->client);
-	const char *holder = admin || (client && !strcmp(client->name, card->name)) ? NULL :
-			     holder_of_name(m, card->name);
+	const char *holder = admin ? NULL :
+			     holder_of_name(m, card->name, client && !strcmp(client->name, card->name));
 
 	if (holder)
 		return failed(v->cmd, "%s may be forged, because %s is the name of %s in the cluster. A newcomer needs another name; for a lost key, see the steps admin and rotate of pbftctl apply",

@@ -51,8 +51,8 @@ int propose(struct invite *v)
 	waits = !rc && lacks_signatures(&s, lacking);
 	if (!rc && !wants_json && (waits || names_card(v->name)))
 		print_steps(stdout, &s);
-	rc = rc ?: waits ? pass_on(&s, lacking, &(struct admin_options){}) :
-			   admin_submit(v->session, &s.ch);
+	rc = rc ?: !waits ? admin_submit(v->session, &s.ch) :
+	     admin_check_steps(v->session, &s.ch) ?: pass_on(&s, lacking, &(struct admin_options){});
 	if (rc == EXIT_UNSIGNED && !wants_json && !names_card(v->name))
 		printf("After that, repeat this command, which then writes %s.\n", v->bundle.s);
 	signing_free(&s);

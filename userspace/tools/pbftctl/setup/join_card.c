@@ -46,7 +46,7 @@ static int check_directory(const struct joiner *n)
 	same = c.cfg.cluster == n->file.cfg.cluster &&
 	       (!pbft_digest_is_set(&c.fingerprint) || pbft_digest_eq(&c.fingerprint, &n->file.fingerprint));
 	pbft_cluster_free(&c);
-	return same ? 0 : failed(n->o.cmd, "%s is the file of another cluster: delete it only if that cluster has never begun; otherwise make a new card in a new directory",
+	return same ? 0 : failed(n->o.cmd, "%s is the file of another cluster: delete it only if that cluster has never begun; after a restore, a founder makes a new card in a new directory, and any other client replaces that file by the new one",
 				 conf.s);
 }
 
@@ -115,6 +115,12 @@ static int join_founding(struct joiner *n)
 	const char *part = changed_part(&n->o.card, c);
 	const u64 machines = n->o.waiting | n->o.bundled;
 
+	if (part && !count_named(c->admins, c->n_admins, n->o.card.name))
+		return failed(n->o.cmd, "%s lacks the card of %s: a founder sends that to the coordinator; a newcomer sends it to a member for pbftctl invite, and then joins with that member's cluster.conf",
+			      n->path, n->o.card.name);
+	if (part && !access(pbft_path_in(n->o.dir, "cluster.conf").s, F_OK))
+		return failed(n->o.cmd, "%s lacks a machine that is new on the card of %s: first run pbftctl invite with the card, and submit the signed change",
+			      n->path, n->o.card.name);
 	if (part)
 		return failed(n->o.cmd, "%s does not have the %s of %s exactly as its card has: send the coordinator %s/%s" CARD_SUFFIX ", and tell the others if that is what you had sent",
 			      n->path, part, n->o.card.name, n->o.dir, n->o.card.name);
@@ -226,7 +232,7 @@ int join_with_card(const struct join *j)
 	int rc;
 
 	if (!pbft_digest_is_set(&j->fingerprint))
-		return failed(j->cmd, "%s is not a bundle, but a cluster file. To join with a card, read it by pbftctl check, compare the fingerprint with each of the other organisations, and give that by --fingerprint; a machine joins with its bundle, such as cluster/m1.bundle",
+		return failed(j->cmd, "%s is not a bundle, but a cluster file. To join with a card, read it by pbftctl check, compare the fingerprint with each of the other organisations, and give that by --fingerprint; a machine joins with its bundle from pbftctl init or invite, such as cluster/m1.bundle",
 			      n.path);
 	if (j->arg[1] || j->run || j->userspace || j->name || j->restore || j->client || j->listen[0])
 		return usage_error(j->cmd, "with a cluster file, join takes only --fingerprint, --dir and --service; the other options are for the bundle that it writes");
