@@ -23,7 +23,10 @@ receipts()
 {
 	puts=0 proofs=0
 	for _ in $(seq 100); do
-		began=$(now) && pbft-kv put first 1 && between=$(now) && pbft-kv receipt first >proof || bail "no receipt"
+		began=$(now)
+		pbft-kv put first 1 || bail "no answer"
+		between=$(now)
+		pbft-kv receipt first >proof || bail "no receipt"
 		puts=$((puts + between - began)) proofs=$((proofs + $(now) - between))
 	done
 	echo "$(entries) entries: a receipt has $(wc -c <proof) bytes, and takes $(ratio $proofs 100000000) ms," \

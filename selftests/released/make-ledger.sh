@@ -29,7 +29,7 @@ at acme pbft-kv put /acme/price 12
 at birch pbft-kv put /birch/offer 11
 at birch pbft-kv del /birch/offer
 at acme pbftctl apply rekey -k cluster/admin.key -k ../birch/cluster/admin.key -k ../cedar/cluster/admin.key
-at cedar pbft-kv receipt /acme/price >receipt
+at cedar pbft-kv receipt /acme/price >./receipt
 at cedar pbft-kv log ../archive
 at delta pbft-kv put /delta/unsealed 1
 at delta pbft-kv log >log.expected

@@ -21,7 +21,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 		fuzz_check(*why, "a refusal has no reason");
 	} else {
 		fuzz_check(!pbft_card_check_name(card.name, why), "the name: %s", why);
-		fuzz_check(!pbft_card_sign(&card, (u8[32]){ 1 }, &out) && !buf_add(&out, "", 1), "no text");
+		fuzz_check(!pbft_card_sign(&card, (u8[32]) { 1 }, &out) && !buf_add(&out, "", 1), "no text");
 		fuzz_check(!pbft_card_parse(&again, (char *)out.data, why), "its own text: %s", why);
 		fuzz_check(!strcmp(card.name, again.name) && card.n_machines == again.n_machines &&
 			   !memcmp(card.client, again.client, sizeof(card.client)), "another card");

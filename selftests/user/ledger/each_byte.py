@@ -12,7 +12,7 @@ import pbft
 kind, proof = sys.argv[1], Path(sys.argv[2])
 
 
-def meaning():
+def meaning() -> object:
     if kind == "receipt":
         try:
             return pbft.verify_receipt(proof.read_bytes(), "first.conf")

@@ -1,24 +1,26 @@
 # SPDX-License-Identifier: GPL-2.0
 """each_line.py FILE: change and remove each line of a founding file, and watch pbftctl check.
 
-The coordinator can recompute the fingerprint, so each edit is also tried without that line. The file
-must then be refused, or have another fingerprint and another description, or mean the same.
+The coordinator can recompute the fingerprint, so each edit is also tried without that line. The
+file must then be refused, or have another fingerprint and another description, or mean the same.
 """
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 
-def check(lines):
+def check(lines: list[str]) -> tuple[str | None, str] | None:
     Path("edited.conf").write_text("\n".join(lines) + "\n")
     done = subprocess.run(["pbftctl", "check", "edited.conf"], capture_output=True, text=True)
     assert done.returncode in (0, 1), done
-    found = "only claims" not in done.stdout and re.search(r"(?m)^fingerprint +(\w+)$", done.stdout)
-    return None if done.returncode else (found and found[1], re.sub(r"[0-9a-f]{64}", "", done.stdout))
+    found = re.search(r"(?m)^fingerprint +(\w+)$", done.stdout)
+    proved = found[1] if found and "only claims" not in done.stdout else None
+    return None if done.returncode else (proved, re.sub(r"[0-9a-f]{64}", "", done.stdout))
 
 
-def edits(line):
+def edits(line: str) -> Iterator[str]:
     name, _, value = line.partition(" = ")
     others = {"yes": "no", "no": "yes", "byzantine": "crash", "mvcc": "redis"}
     if value in others:

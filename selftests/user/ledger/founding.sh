@@ -13,7 +13,7 @@ not_joined() { exits 1 "$1" at acme join "../$2" --fingerprint "$3" && [ ! -e ac
 described() { pbftctl check "$1" 2>&1 | grep -q -e "$2"; }
 
 for name in acme birch cedar delta eve; do
-	mkdir $name && at $name card $name $name.example && cp $name/$name.card . || bail "there is no card"
+	{ mkdir $name && at $name card $name $name.example && cp $name/$name.card .; } || bail "there is no card"
 done
 set -- acme.card birch.card cedar.card delta.card
 found agreed.conf "$@" || bail "init fails: $(cat err)"

@@ -75,6 +75,7 @@ check "no user can read another's keys" sh -c "! (cd acme && setpriv --reuid 610
 as birch pbftctl members --json
 check "members shows the fingerprint" grep -q "$fingerprint" out
 
+# shellcheck disable=SC2016 # for the inner shell
 (become acme sh -c 'n=0; while [ ! -e ../mail/enough ]; do
 	n=$((n + 1)); pbft-kv -t 120 put /acme/load/$n $n || exit; printf "/acme/load/$n\t$n\n"; done') >acked 2>load.err &
 load=$!

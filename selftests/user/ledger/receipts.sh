@@ -26,7 +26,7 @@ run 3
 logs 3 Byzantine || bail "replica 3 does not lie"
 
 alice put /bank/a 1 && alice del /bank/a >/dev/null && alice put '/bank/b	%*' "$(printf 'two\n\033lines')"
-alice log >log 2>err
+alice log >./log 2>err
 check_is "the log has a role's own changes, with keys as text" "$(cut -f 4- log | xargs -d '\n')" \
 	'alice	put	/bank/a alice	delete	/bank/a alice	put	/bank/b\t%*'
 check_is "--rev sets its start" "$(alice log --rev "$(tail -n 1 log | cut -f 1)" 2>err)" "$(tail -n 1 log)"
@@ -42,8 +42,8 @@ cp proof early
 check "the fingerprint alone suffices" \
 	ctl verify early --fingerprint "$(sed -n 's/^#: Fingerprint = //p' first.conf)"
 check "another one is refused" exits 1 'another cluster' pbftctl verify early --fingerprint "$(printf '%064d' 1)"
-{ printf '\357\273\277\r\n' && sed 's/$/\r/' early && echo; } >mailed
-check "CRLF, a byte-order mark and blank lines at the ends change nothing" verifies mailed
+{ printf '\357\273\277\r\n' && sed 's/$/ \r/' early && echo; } >mailed
+check "CRLF, a byte-order mark, trailing blanks and blank lines at the ends change nothing" verifies mailed
 check "a missing key fails as get does" exits 1 'no such key' alice receipt /bank/a
 check "so does a forbidden one" exits 3 'permission denied' alice receipt secret
 check "no byte of a receipt can be changed" py "$USER_TEST/selftests/user/ledger/each_byte.py" receipt early

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # A backup from a workstation is current and signed, whatever the replica that is asked first sends.
-# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+# shellcheck source=selftests/user/lib.sh disable=SC2317,SC2119 # functions are called by name
 . "${0%/*}/../lib.sh"
 # shellcheck source=selftests/user/libjoined.sh
 . "$USER_TEST/selftests/user/libjoined.sh"

@@ -66,7 +66,7 @@ check "no state is lost when a hanging operation is refused" counts visits 2
 # before its batch, which the journals still have. Only replica 0 keeps its vote, as if it had been
 # the first to sign and all replicas had been killed then. With ReadOnly, a restart would pad the log
 # until the journals no longer have that batch.
-sed -i 's/^ReadOnly = yes/ReadOnly = no/' cluster.conf
+sed -i 's/^ReadOnly = yes/ReadOnly = no/; /^#: Fingerprint/d' cluster.conf
 begin crashes crashes crashes crashes
 halt TERM 0 1 2 3
 mkdir before after

@@ -42,7 +42,7 @@ cp "$correct" counter.py
 pbft-convert -c cluster/cluster.conf --service "$service" --rescue backup "$(db 1)" m1/r/journal \
 	- m0/r/journal - m2/r/journal - m3/r/journal >out 2>&1
 ok $? "one database is rescued with all journals" out
-restore backup --service "$service"
+restore backup --unconfirmed --service "$service"
 check "the new cluster has every acknowledged operation" [ "$(app call visits)" -gt "$visits" ]
 app call order >out
 checkpoints() { app call visits >out && ctl wait "$(db 0)" --stable 24 --timeout 0.1; }

@@ -11,12 +11,18 @@ rises()
 {
 	file=$1 what=$2
 	shift 2
-	restore "$file" "$@"
+	restore "$file" -c "$file.conf" "$@"
 	first=$(app revision) && [ "$first" -gt "$last" ] && app put key "$file" && last=$(app revision)
 	ok $? "restoring $what raises the revision"
 	diag "revision $last"
 }
-save() { { votes 0 && ctl snapshot save m0 "$1"; } || bail "no snapshot: $(cat err)"; }
+
+# A snapshot is kept with its cluster file, by which init recognizes the signers.
+save()
+{
+	{ votes 0 && ctl snapshot save m0 "$1"; } || bail "no snapshot: $(cat err)"
+	cp cluster/cluster.conf "$1.conf"
+}
 
 join_all
 within 120 has_version "$top_version" || bail "the cluster does not reach version $top_version"
@@ -47,7 +53,7 @@ PATH=$dir/behind:$PATH
 rises original "with a primary whose clock is behind"
 rises original "with that primary and without Retain" --set Retain=unset
 rm -r behind
-LD_PRELOAD=$wrong_clock CLOCK_AHEAD=3600 ctl init a b c d --from original -o ahead
+LD_PRELOAD=$wrong_clock CLOCK_AHEAD=3600 ctl init a b c d --from original -c original.conf -o ahead
 check "a bundle from a clock that is ahead is refused" \
 	exits 1 'in the future' pbftctl join ahead/a.bundle --userspace --dir a --restore original
 
@@ -66,7 +72,7 @@ rises descendant "a snapshot of the next one"
 rises raised "its ancestor again"
 check "--after-revision needs a snapshot" exits 2 'needs --from' pbftctl init a b c d --after-revision 5
 check "StateFormat has no bearing on it" \
-	ctl init a b c d -o unformatted --from original --after-revision 5 --set StateFormat=1
+	ctl init a b c d -o unformatted --from original -c original.conf --after-revision 5 --set StateFormat=1
 sed 's/^Time = .*/&\nAfterRevision = 5/' "$(bundle 0)" >edited.bundle
 check "the checksum of a bundle covers it" \
 	exits 1 'checksum differs' pbftctl join edited.bundle --userspace --dir a --restore raised
@@ -85,7 +91,7 @@ for n in 0 1 2 3; do by_hand $n $((last + n / 3)) || bail "$(cat err)"; done
 check "a restore by hand takes --after-revision too" [ "$(app revision)" -gt $last ]
 check "a replica with another value is noticed" logs 3 'restored from the same snapshot with different'
 
-restore original
+restore original -c original.conf
 cp app/cluster.conf current.conf
 stop 0 1 2 3
 rm -r m?
@@ -96,7 +102,7 @@ mv by-hand/data.mdb "$(db 3)" && run 3
 check "a replica that was restored by hand, without the bundle's time, is noticed" \
 	logs 3 'restored from the same snapshot with different'
 
-restore original
+restore original -c original.conf
 check "an application with the old file is told of a restore" \
 	exits 3 'before a restore' pbft-kv -c current.conf -k app/client.key -t 4 get key
 done_testing

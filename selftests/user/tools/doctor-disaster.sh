@@ -23,7 +23,7 @@ check "starting it cures that" well 3
 stop 2 3
 rm -r m2 m3
 check "doctor says how to recover from the loss of a quorum" \
-	finds 0 quorum 'stop all remaining replicas.*"pbft-convert --rescue" and "pbftctl init --from"'
+	finds 0 quorum 'stop all remaining replicas.*"pbft-convert --rescue" and "pbftctl init --from FILE --unconfirmed"'
 stop 0 1
 check "the survivors' data is saved" pbft-convert -c cluster/cluster.conf \
 	--rescue rescued m0/r/db m0/r/journal m1/r/db m1/r/journal

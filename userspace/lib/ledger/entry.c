@@ -85,7 +85,8 @@ bool pbft_entry_parse(struct pbft_ledger_entry *e, u8 key[PBFT_MVCC_LONG_KEY_MAX
 
 struct pbft_digest pbft_entry_salt(const struct pbft_digest *seed, struct mvcc_pos pos)
 {
-	struct pbft_kv_writer w = { (u8[12]){}, 12, 0 };
+	u8 position[12];
+	struct pbft_kv_writer w = { position, sizeof(position), 0 };
 	struct pbft_digest salt;
 
 	mvcc_put_pos(&w, pos);

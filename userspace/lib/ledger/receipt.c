@@ -71,11 +71,24 @@ static int verify(struct pbft_proved *out, struct span text, const struct pbft_t
 	       pbft_invalid(why, "its value is not the one that the voters have signed");
 }
 
+/* Drop the blanks that editors and mail programs leave around a text and at the ends of its lines. */
+static struct span trimmed(char *text)
+{
+	char *to = text;
+
+	for (const char *at = text + strspn(text, BLANKS); *at; *to++ = *at++)
+		while (*at == '\n' && (to[-1] == ' ' || to[-1] == '\t'))
+			to--;
+	while (to > text && strchr(BLANKS, to[-1]))
+		to--;
+	*to++ = '\n';
+	return (struct span){ text, to - text };
+}
+
 int pbft_receipt_read(struct pbft_proved *p, struct span text, const struct pbft_trust *trust, char *why)
 {
 	const char *refusal;
-	char *copy, *start;
-	size_t len;
+	char *copy;
 	int rc;
 
 	*p = (struct pbft_proved){};
@@ -85,15 +98,7 @@ int pbft_receipt_read(struct pbft_proved *p, struct span text, const struct pbft
 	if (!copy)
 		return -ENOMEM;
 	refusal = pbft_text_plain(memcpy(copy, text.s, text.len), text.len);
-	if (refusal) {
-		rc = pbft_invalid(why, "it %s", refusal);
-	} else {
-		start = copy + strspn(copy, BLANKS);
-		for (len = strlen(start); len && strchr(BLANKS, start[len - 1]); len--)
-			;
-		start[len] = '\n';
-		rc = verify(p, (struct span){ start, len + 1 }, trust, why);
-	}
+	rc = refusal ? pbft_invalid(why, "it %s", refusal) : verify(p, trimmed(copy), trust, why);
 	free(copy);
 	return rc;
 }

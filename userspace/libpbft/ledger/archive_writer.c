@@ -137,8 +137,10 @@ int archive_open(struct archive_writer *w, const char *dir, const struct pbft_ch
 
 void archive_close(struct archive_writer *w)
 {
+	char ignored[PBFT_PROOF_WHY_MAX];
+
 	if (w->number && w->tree.size != w->last.tree.size) {
-		w->why = (char[PBFT_PROOF_WHY_MAX]){};
+		w->why = ignored;
 		open_files(w, w->number);
 	}
 	close_files(w);
@@ -211,7 +213,8 @@ static int publish_part(struct archive_writer *w)
 
 int archive_commit(struct archive_writer *w, struct span checkpoint, const struct pbft_chain *chain)
 {
-	struct pbft_kv_writer cache = { (u8[16 + PBFT_FRONTIER_MAX]){}, 16 + PBFT_FRONTIER_MAX, 0 };
+	u8 bytes[16 + PBFT_FRONTIER_MAX];
+	struct pbft_kv_writer cache = { bytes, sizeof(bytes), 0 };
 	int rc = sync_file(w, w->entries) ?: sync_file(w, w->values) ?: store_chain(w, chain);
 
 	if (rc)

@@ -43,7 +43,8 @@ static int call(struct ledger *l, typeof(pbft_client_call) *fn, const void *op, 
 
 int ledger_call_members(struct ledger *l, u8 code, const void *body, u32 len)
 {
-	struct pbft_kv_writer w = { (u8[64]){}, 64, 0 };
+	u8 op[64];
+	struct pbft_kv_writer w = { op, sizeof(op), 0 };
 	const struct pbft_slice magic = { PBFT_MEMBERS_MAGIC, PBFT_MEMBERS_HEAD - 1 };
 	int rc;
 

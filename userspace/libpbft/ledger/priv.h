@@ -31,7 +31,7 @@ int ledger_call_members(struct ledger *l, u8 code, const void *body, u32 len);
 
 /* Begin an operation of mvcc in a buffer on the stack. */
 #define LEDGER_OP(opcode) { \
-	(u8[64 + PBFT_MVCC_LONG_KEY_MAX]){ MVCC_MAGIC_LONG, opcode }, 64 + PBFT_MVCC_LONG_KEY_MAX, 2 }
+	(u8[64 + PBFT_MVCC_LONG_KEY_MAX]) { MVCC_MAGIC_LONG, opcode }, 64 + PBFT_MVCC_LONG_KEY_MAX, 2 }
 /* Execute it, and repeat it while the service is busy. */
 int ledger_order(struct ledger *l, const struct pbft_kv_writer *op);
 int ledger_read(struct ledger *l, const struct pbft_kv_writer *op);

@@ -93,7 +93,7 @@ static int exchange(struct collection *c, u32 id, u64 again)
 	if (n <= 0 || v->due != U64_MAX) {
 		hang_up(c, id, again);
 	} else if (v->got == sizeof(v->signature)) {
-		if (!memcmp(v->signature, (u8[PBFT_SIGNATURE_LEN]){}, v->got)) {
+		if (!memcmp(v->signature, (u8[PBFT_SIGNATURE_LEN]) {}, v->got)) {
 			v->due = again;
 			return 0;
 		}

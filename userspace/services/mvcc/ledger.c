@@ -132,9 +132,10 @@ int mvcc_tree_add_remark(struct mvcc *m, struct mvcc_tree *t, enum pbft_entry_ki
 {
 	struct pbft_ledger_entry e = { kind, revision, .author.time = m->op->time };
 	struct pbft_entry_text text;
+	u8 author[MVCC_AUTHOR_MAX];
 
 	if (kind == PBFT_ENTRY_COMPACT)
-		mvcc_decode_author(&e.author, mvcc_author(m, (u8[MVCC_AUTHOR_MAX]){}));
+		mvcc_decode_author(&e.author, mvcc_author(m, author));
 	return mvcc_tree_add_line(m, t, pbft_entry_print(&text, &e), 0);
 }
 

@@ -22,19 +22,6 @@ struct pbft_slice mvcc_author(const struct mvcc *m, u8 *buf)
 	return (struct pbft_slice){ buf, mvcc_has(m, LEDGER) ? w.len : 0 };
 }
 
-/* The inner lengths are followed, so that a damaged length earlier in the event is noticed. */
-struct pbft_slice mvcc_get_author(struct mvcc_reader *r)
-{
-	struct mvcc_reader inner = *r;
-
-	if (r->left) {
-		mvcc_get_bytes(&inner, 8 + 4);
-		mvcc_get_bytes(&inner, mvcc_get(&inner, 1) ? 32 : 0);
-		mvcc_get_bytes(&inner, mvcc_get(&inner, 1));
-	}
-	return mvcc_get_bytes(r, mvcc_get_done(&inner) && r->left <= MVCC_AUTHOR_MAX ? r->left : 0);
-}
-
 struct mvcc_pos mvcc_complete_until(const struct mvcc *m)
 {
 	return mvcc_is_deleting(m) ? m->deletion[0].start : (struct mvcc_pos){ m->revision + 1, 0 };

@@ -312,8 +312,6 @@ int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume);
 
 /* Encode the author of the present operation in @buf, which holds MVCC_AUTHOR_MAX bytes. */
 struct pbft_slice mvcc_author(const struct mvcc *m, u8 *buf);
-/* Read the author that ends an event. It is empty before cluster version 7. */
-struct pbft_slice mvcc_get_author(struct mvcc_reader *r);
 /* Return the position before which all events have been written. */
 struct mvcc_pos mvcc_complete_until(const struct mvcc *m);
 /* Record that the client has compacted the history to @revision. */

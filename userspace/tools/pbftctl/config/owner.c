@@ -134,7 +134,7 @@ struct pbft_path waiting_key_file(const char *bundle)
 
 static int keep_key(typeof(load_key) *load, const struct command *cmd, const char *path, u8 key[32])
 {
-	return access(path, F_OK) ? write_key_file(cmd, path, key) : load(cmd, key, (u8[32]){}, path);
+	return access(path, F_OK) ? write_key_file(cmd, path, key) : load(cmd, key, (u8[32]) {}, path);
 }
 
 int keep_waiting_key(const struct command *cmd, const char *bundle, u8 key[32])
@@ -234,7 +234,7 @@ int owner_load(struct owner *o)
 
 	if (!access(client.s, F_OK))
 		rc = load_client_key(o->cmd, o->client_key, o->card.client, client.s) ?:
-		     (has_admin ? load_key(o->cmd, o->admin_key, (u8[32]){}, admin.s) ?: fill_card(o) : 0) ?:
+		     (has_admin ? load_key(o->cmd, o->admin_key, (u8[32]) {}, admin.s) ?: fill_card(o) : 0) ?:
 		     find_card(o, &card);
 	if (!rc && !card.name[0])
 		return failed(o->cmd, "%s has no card with its keys: run this where pbftctl card has written that directory, or name it by --dir",

@@ -76,7 +76,7 @@ static void whole_cluster(struct doctor *d)
 		return;
 	if (h->weight_taking_part < h->weight_quorum)
 		finding(d, PROBLEM, "quorum", WHOLE_CLUSTER,
-			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of %s. If their disks are lost, stop all remaining replicas, and make a new cluster from the databases and journals of all of them with \"pbft-convert --rescue\" and \"pbftctl init --from\": see \"Disaster recovery\" in the manual.",
+			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of %s. If their disks are lost, stop all remaining replicas, and make a new cluster from the databases and journals of all of them with \"pbft-convert --rescue\" and \"pbftctl init --from FILE --unconfirmed\": see \"Disaster recovery\" in the manual.",
 			REPLICAS(missing), h->weight_quorum - h->weight_taking_part,
 			pbft_weighted(v) ? "their weight" : "them");
 	else if (!d->split)

@@ -121,7 +121,7 @@ static void states(struct doctor *d)
 	if (pbft_states_differ(d->daemons, voters, &st) && !pbft_is_quorum(v, st.group[0])) {
 		d->split = true;
 		finding(d, PROBLEM, "states-split", WHOLE_CLUSTER,
-			"The replicas' states differ after batch %" PRIu64 ", and no quorum agrees: %s.\nTheir services differ, or are not deterministic. Stop all replicas, and install a deterministic program. Save the state that you choose with pbft-convert --rescue, and restore it with pbftctl init --from: see \"When the states have split\" in the manual.",
+			"The replicas' states differ after batch %" PRIu64 ", and no quorum agrees: %s.\nTheir services differ, or are not deterministic. Stop all replicas, and install a deterministic program. Save the state that you choose with pbft-convert --rescue, and restore it with pbftctl init --from FILE --unconfirmed: see \"When the states have split\" in the manual.",
 			st.seq, pbft_states_text(text, sizeof(text), &st));
 		return;
 	}

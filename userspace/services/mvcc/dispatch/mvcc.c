@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The entry point of the service mvcc, which dispatches operations by their opcode. */
 #include "apply/recent.h"
-#include "mvcc.h"
+#include "services/mvcc/mvcc.h"
 
 static mvcc_handler op_many;
 

@@ -3,7 +3,7 @@
  * Executes SEAL and RECEIPT, which append to the ledger's tree. The replicas have no common secret,
  * so the salts come from the client, who may read those values anyway.
  */
-#include "ledger.h"
+#include "services/mvcc/ledger.h"
 
 #define VALUE_PIECES	DIV_ROUND_UP(PBFT_MVCC_VALUE_MAX, MVCC_PIECE)
 

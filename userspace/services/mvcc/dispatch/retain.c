@@ -6,7 +6,7 @@
  */
 #include "apply/voter_op.h"
 #include "core/base/quorum.h"
-#include "retain.h"
+#include "services/mvcc/retain.h"
 
 union votes {
 	struct {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The callbacks through which the daemon runs the service mvcc. */
-#include "retain.h"
+#include "services/mvcc/retain.h"
 
 const struct pbft_service_ops pbft_service_mvcc = {
 	.name = "mvcc",
