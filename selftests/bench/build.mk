@@ -91,6 +91,11 @@ bench-profile:
 	$(MAKE) -s -j$(shell nproc) userspace modules
 	B=$(B) $(bench)/run.py --profile $(CLUSTER) $(CLIENTS) $(DELAY) $(WORK)
 
+.PHONY: bench-ledger
+## bench-ledger: measure receipts, archives and signed backups, with up to a million entries
+bench-ledger: $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-bench)
+	PBFT_BIN=$(B)/bin $(bench)/ledger.sh
+
 .PHONY: bench-snapshot
 ## bench-snapshot: measure saving and restoring 1 GB, and how saving affects clients
 bench-snapshot: $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-bench bench-fill)

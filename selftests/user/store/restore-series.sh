@@ -99,8 +99,7 @@ ctl snapshot restore original -c cluster/cluster.conf --db by-hand || bail "$(ca
 for n in 0 1 2; do join_machine $n --restore original; done
 pbftctl join "$(bundle 3)" --userspace --dir m3 --restore original >command.3
 mv by-hand/data.mdb "$(db 3)" && run 3
-check "a replica that was restored by hand, without the bundle's time, is noticed" \
-	logs 3 'restored from the same snapshot with different'
+check "a replica that was restored by hand has the founding file's time, and votes" votes 3
 
 restore original -c original.conf
 check "an application with the old file is told of a restore" \
