@@ -26,8 +26,8 @@ usage()
 	sed -n '3,/^$/s/^# \{0,1\}//p' "$0"
 }
 
-# longest TARGET: print the maximum length of an input. The smallest signed snapshot has some 4 KB.
-longest() { [ "$1" = proof ] && echo 8192 || echo 2048; }
+# longest TARGET: print the maximum length of an input. The signed snapshot in the corpus has 25 KB.
+longest() { [ "$1" = proof ] && echo 32768 || echo 2048; }
 
 list()
 {

@@ -4,6 +4,7 @@
  * five files the rest has, with the byte 0xff between them. A signature is valid here unless it begins
  * with a zero, and each proof is tried against the fingerprint that it claims.
  */
+#include <sanitizer/asan_interface.h>
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -44,7 +45,9 @@ static void try_receipt(struct span text)
 	pbft_proved_free(&p);
 	if (!pbft_receipt_read(&p, text, &trust, why)) {
 		check_signers(&p.signers);
-		fuzz_hash(fuzz_hash(0, p.value.data, p.value.len), p.entry.key.data, p.entry.key.len);
+		fuzz_check(!__asan_region_is_poisoned((void *)p.value.data, p.value.len) &&
+			   !__asan_region_is_poisoned((void *)p.entry.key.data, p.entry.key.len),
+			   "the key or the value lies outside its buffer");
 	}
 	pbft_proved_free(&p);
 }
