@@ -200,7 +200,8 @@ static void adapt(struct sim *sim)
 	for (u32 i = 0; i < set.n; i++)
 		debts[i] = sim->nodes[i].core->pace.peer[c->proposer].debt;
 	debt = pbft_survivor_bound(&c->voters, pbft_all_voters(&c->voters) & ~run.faulty, debts);
-	if (debt > run.debt && debt > c->cfg.t_base / 8)
+	/* A delay shows in the debts a period later, so count on the last rise once more. */
+	if (debt > run.debt && debt + (debt - run.debt) > c->cfg.t_base / 8)
 		run.delay -= run.delay / 12;
 	else if (debt < c->cfg.t_base / 4)
 		run.delay += run.delay / (debt ? 100 : 25);

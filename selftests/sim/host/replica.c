@@ -9,7 +9,6 @@
 #include "shared/inner.h"
 #include "../members/members.h"
 
-#define OUT_MAX 32
 
 u64 replica_now(const struct sim_node *node)
 {
@@ -133,6 +132,31 @@ static void do_send(struct sim_node *node, struct pbft_out *out)
 							    PBFT_N_MAX - 1 : out->last));
 }
 
+static void send_gathered(struct sim_node *node)
+{
+	for (u32 i = 0; i < node->n_gathered; i++) {
+		do_send(node, &node->gathered[i]);
+		pbft_out_release(&node->gathered[i]);
+	}
+	node->n_gathered = 0;
+}
+
+/* Keep @out if it is a vote that the hosts let other messages overtake. */
+static bool gather(struct sim_node *node, const struct pbft_out *out)
+{
+	struct pbft_vote_marks marks;
+
+	if (node->byz || node->sim->plan.scripted || !pbft_is_vote(out))
+		return false;
+	pbft_vote_marks_get(node->core, &marks);
+	if (!pbft_vote_gathers(out, &marks, &node->gather_until))
+		return false;
+	if (node->n_gathered == OUT_MAX)
+		send_gathered(node);
+	node->gathered[node->n_gathered++] = *out;
+	return true;
+}
+
 static const char * const event_names[] = {
 	[PBFT_EV_VIEW_CHANGE] = "VIEW-CHANGE",
 	[PBFT_EV_NEW_VIEW] = "NEW-VIEW",
@@ -165,6 +189,8 @@ static void do_out(struct sim_node *node, struct pbft_out *out)
 		checker_out(node, out);
 	switch (out->type) {
 	case PBFT_OUT_SEND:
+		if (gather(node, out))
+			return;
 		do_send(node, out);
 		break;
 	case PBFT_OUT_PERSIST:
@@ -187,6 +213,7 @@ void replica_pass(struct sim_node *node)
 	app_settled(node);
 	while (pbft_durable_next(&node->disk.durable, &out))
 		do_out(node, &out);
+	send_gathered(node);
 	/* A cache hit has put a reply into the core's outbox, so execute the outputs again. */
 	if (node->sim->stats->reads_cached != cached) {
 		replica_enter(node);
@@ -220,6 +247,7 @@ void replica_leave(struct sim_node *node)
 		}
 	} while (pbft_resume(node->core));
 	sim_alloc.owner = 0;
+	send_gathered(node);
 	if (node->disk.on) {
 		replica_pass(node);
 		disk_kick(node);
@@ -385,6 +413,7 @@ void replica_make(struct sim_node *node, const struct pbft_config *cfg)
 
 	own.random = sim->now;	/* only needs to differ between restarts */
 	node->core = NULL;
+	node->gather_until = 0;
 	sim_alloc.owner = node->id + 1;
 	sim_alloc.fail_ppm = 0;
 	node->core = pbft_core_create(&own, replica_now(node));

@@ -7,6 +7,8 @@
 #include "disk.h"
 #include "core/base/frag.h"
 
+#define OUT_MAX 32
+
 struct sim_node {
 	struct sim *sim;
 	u32 id;
@@ -29,6 +31,10 @@ struct sim_node {
 	u32 memory;		/* number of starts at which it had lost its votes */
 	u64 silent;		/* if Byzantine: replicas that it currently ignores */
 	u8 key_id;		/* generation of its keys */
+	/* The votes that leave at the end of this step, and the state of pbft_vote_gathers(). */
+	struct pbft_out gathered[OUT_MAX];
+	u32 n_gathered;
+	u64 gather_until;
 };
 
 void replica_start(struct sim_node *node, bool genesis);
