@@ -253,10 +253,11 @@ static void answer_votes(struct pbft_core *c, const struct requester *a)
 
 		/*
 		 * A peer that has committed the batch in an earlier view asks for no votes. But we
-		 * may need its COMMIT in this view, for which it needs our PREPARE.
+		 * may need its COMMIT in this view, for which it needs our PREPARE. After a restart,
+		 * the slots up to last_committed need none, although they are not marked so.
 		 */
 		if (s && state == PBFT_STB_COMMITTED && seq <= c->nv_max && !s->committed &&
-		    !(s->commit_seen & BIT_ULL(a->id)))
+		    seq > c->last_committed && !(s->commit_seen & BIT_ULL(a->id)))
 			state = PBFT_STB_NONE;
 		if (!s || !s->voted || state == PBFT_STB_COMMITTED ||
 		    pbft_within(c, s->active, c->cfg.t_resend))
