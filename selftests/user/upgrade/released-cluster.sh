@@ -263,7 +263,10 @@ check_roles()
 	check_is "$1: the role has only its own lease" "$(tenant lease list)" "$(cat lease.tenant)"
 	tenant lease revoke "$(cat lease.tenant)" && tenant list own/leased/ >keys && [ ! -s keys ]
 	ok $? "$1: the lease's long key ends with it"
+	# Two replicas were killed, and execute batches again that the others have stored.
+	for i in $(seq 16); do operator -q put own/more "$i"; done
 	stop_all
+	check "$1: no replica's state differs" [ -z "$(grep -e contradictory -e differ log.?)" ]
 }
 
 for archive in "$USER_TEST"/selftests/released/roles-*.tar.xz; do
