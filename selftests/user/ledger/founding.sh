@@ -32,8 +32,8 @@ check "a lower threshold is a warning" described weak.conf 'warning: acme alone 
 check "so is plaintext" described weak.conf 'warning: .*plaintext'
 found half.conf "$@" --set Approvals=2
 check "so is one that is no majority" described half.conf 'warning: .*no majority'
-{ sed '/^#: Fingerprint/d' agreed.conf && printf '\n[Admin]\nId = 9\nSignKey = %s\n' "$(sed -n 's/^Admin = //p' eve.card)"; } >stranger.conf
-check "so is an administrator without a name" described stranger.conf 'warning: 1 administrators .* no organisation'
+{ sed '/^#: Fingerprint/d' agreed.conf && printf '\n[Admin]\nId = 9\nSignKey = %s\n' "$(sed -n 's/^Admin = //p' eve.card)"; } >unowned.conf
+check "so is an administrator without a name" described unowned.conf 'no organisation owns 1 of the administrators'
 sed '/^#: Fingerprint/d; s/^#: Role = delta/#: Role = acme/' agreed.conf >borrowed.conf
 check "so is a client with another's role" described borrowed.conf 'warning: .*delta.* rights of .* acme'
 found heavy.conf "$@" eve.card --weights 2,2,2,2,3 --set Faults=2

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # Four users who cannot read each other's directories found a cluster. Under load they replace a
-# machine and admit a client.
+# machine and admit a client. Then they agree on a restore.
 # shellcheck disable=SC2317 # functions are called by name
 
 # The user namespace of lib.sh would have only one user.
@@ -121,6 +121,24 @@ check "none of the $(wc -l <acked) is lost" as delta pbft-kv -t 120 verify ../ma
 must as shop sh -c 'pbft-kv -t 120 receipt /acme/first | cat'
 cp out proof
 check "the founding file verifies a receipt" sh -c 'pbftctl verify proof -c mail/founding.conf | grep -q "^author  *acme "'
-leaked() { cat ./*/cluster/*.key ./*/m?/*.key | grep -qrFf - mail; }
+
+must as acme pbftctl snapshot save backup
+must send acme backup
+for name in $names; do
+	must as "$name" sh -c "mv cluster cluster.old && rm ./*.card ../mail/$name.card"
+	must as "$name" pbftctl card "$name" "$name.example"
+	must send "$name" "$name.card" "$name.new"
+done
+must as delta sh -c 'pbftctl init ../mail/*.new --from ../mail/backup -o ../mail/restored.conf && chmod 644 ../mail/restored.conf'
+must as birch pbftctl check ../mail/restored.conf
+fingerprint=$(sed -n 's/^fingerprint  *//p' out)
+as birch pbftctl join ../mail/restored.conf --fingerprint "$fingerprint"
+check "nobody joins a restore without seeing the snapshot's roles" grep -q 'name that file by --restore' err
+must as cedar pbftctl snapshot save other -c cluster.old/cluster.conf -k cluster.old/client.key
+as cedar pbftctl check ../mail/restored.conf --restore other
+check "another snapshot cannot stand in for it" grep -q 'but the cluster begins with snapshot' err
+as birch pbftctl join ../mail/restored.conf --fingerprint "$fingerprint" --restore ../mail/backup
+check "join shows a rule that only the snapshot has" grep -q 'write  */shop/' out
+leaked() { cat ./*/cluster*/*.key ./*/m?/*.key | grep -qrFf - mail; }
 check "no private key has been in the mail" eval '! leaked'
 done_testing

@@ -36,7 +36,7 @@ check "a future revision is named" exits 1 'in the future: the history has' alic
 
 check "a client gets a receipt although a replica lies" proves '/bank/b	%*'
 check "the value stays one line of text" shows '^value  *two\\n\\x1blines$'
-check "the liar is no signer" shows '^signed .* by voter 0, voter 1, voter 2, with 3 of 4 votes'
+check "the faulty replica is no signer" shows '^signed .* by voter 0, voter 1, voter 2, with 3 of 4 votes'
 check "a receipt has less than 3 KB" [ "$(wc -c <proof)" -lt 3000 ]
 cp proof early
 check "the fingerprint alone suffices" \

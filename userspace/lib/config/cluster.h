@@ -64,6 +64,8 @@ static inline u32 pbft_limit_id(u32 epoch, u32 voter)
 #define PBFT_RETAIN_FOREVER	U64_MAX
 /* Some lines are printed as comments, so that clients of earlier releases still read the file. */
 #define PBFT_MARK	"#: "
+/* Print such a line, unless @value is empty. */
+void pbft_print_marked(FILE *f, const char *key, const char *value);
 #define PBFT_ROLE_TEXT_LEN	33	/* these two include the NUL */
 #define PBFT_SERVICE_TEXT_LEN	256
 

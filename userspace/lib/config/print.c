@@ -38,7 +38,7 @@ bool pbft_digest_from_text(struct pbft_digest *d, const char *text)
 	       (pbft_from_hex(d->b, sizeof(d->b), text) && !text[2 * sizeof(d->b)]);
 }
 
-static void print_marked(FILE *f, const char *key, const char *value)
+void pbft_print_marked(FILE *f, const char *key, const char *value)
 {
 	if (*value)
 		fprintf(f, PBFT_MARK "%s = %s\n", key, value);
@@ -62,12 +62,12 @@ static void print_sign_key(FILE *f, const struct pbft_node *n)
 
 	pbft_key_to_text(key, n->sign_key);
 	fprintf(f, "SignKey = %s\n", key);
-	print_marked(f, "Name", n->name);
+	pbft_print_marked(f, "Name", n->name);
 }
 
 static void print_role(FILE *f, const struct pbft_node *client)
 {
-	print_marked(f, "Role", client->role);
+	pbft_print_marked(f, "Role", client->role);
 	for (const char *rule = client->allow; *rule; rule = strchr(rule, '\n') + 1)
 		fprintf(f, PBFT_MARK "Allow = %.*s\n", (int)strcspn(rule, "\n"), rule);
 }
@@ -77,8 +77,8 @@ static void print_founding(FILE *f, const struct pbft_cluster *c)
 	const struct pbft_restored *r = &c->restored;
 
 	if (pbft_digest_is_set(&c->fingerprint))
-		print_marked(f, "Fingerprint", pbft_digest_text(&c->fingerprint).s);
-	print_marked(f, "Service", c->service);
+		pbft_print_marked(f, "Fingerprint", pbft_digest_text(&c->fingerprint).s);
+	pbft_print_marked(f, "Service", c->service);
 	if (pbft_digest_is_set(&r->snapshot))
 		fprintf(f, PBFT_MARK "Restored = %s %s %s %" PRIu64 " %" PRIu64 " %u\n",
 			pbft_digest_text(&r->snapshot).s, pbft_digest_text(&r->from).s,
@@ -109,7 +109,7 @@ static void print_nodes(FILE *f, const struct pbft_cluster *c)
 		if (c->clients[i].relay || pbft_cluster_member_of_client(c, c->clients[i].id))
 			continue;
 		print_node(f, "Client", &c->clients[i]);
-		print_marked(f, "Name", c->clients[i].name);
+		pbft_print_marked(f, "Name", c->clients[i].name);
 		if (pbft_cluster_is_founding(c))
 			print_role(f, &c->clients[i]);
 		if (c->clients[i].removed)

@@ -62,8 +62,7 @@ static int check_trust(struct pbft_chain *chain, const struct pbft_trust *trust,
 	const struct pbft_cluster *c = trust->file;
 	const struct pbft_digest *known = c && !pbft_digest_is_set(&trust->fingerprint) ?
 					  &c->fingerprint : &trust->fingerprint;
-	const bool has_epoch = c && c->cfg.epoch >= chain->first_epoch &&
-			       c->cfg.epoch <= chain->last_epoch;
+	const bool has_epoch = c && pbft_chain_has_epoch(chain, c->cfg.epoch);
 	struct pbft_roster r;
 
 	chain->trusted_epoch = chain->first_epoch;

@@ -33,6 +33,12 @@ struct pbft_chain {
 int pbft_chain_read(struct pbft_chain *chain, struct span text, const struct pbft_trust *trust,
 		    char *why);
 void pbft_chain_free(struct pbft_chain *chain);
+
+static inline bool pbft_chain_has_epoch(const struct pbft_chain *chain, u32 epoch)
+{
+	return chain->starts.len && epoch >= chain->first_epoch && epoch <= chain->last_epoch;
+}
+
 /* Get the roster of an epoch of the chain. Return 0 or -ENOMEM. */
 int pbft_chain_roster(const struct pbft_chain *chain, u32 epoch, struct pbft_roster *r);
 

@@ -42,6 +42,8 @@ int ledger_read_value(struct ledger *l, struct mvcc_pos pos, u32 len, struct buf
 
 /* Make sure that l->chain leads to the epoch in which the client is. */
 int ledger_fetch_chain(struct ledger *l);
+/* Fetch it in any case, and verify it by @trust instead of the client's cluster file. */
+int ledger_fetch_chain_for(struct ledger *l, const struct pbft_trust *trust);
 /*
  * Set l->note to @s with a quorum's signatures. Return -EAGAIN if they are lacking after @patience,
  * as when a voter has skipped the batch or the epoch has ended.

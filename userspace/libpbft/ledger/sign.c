@@ -12,11 +12,6 @@
 /* A voter that has not committed the batch yet is asked again after this time, or a little more. */
 #define ASK_AGAIN	(NSEC_PER_MSEC / 5)
 
-static bool has_epoch(const struct pbft_chain *chain, u32 epoch)
-{
-	return chain->starts.len && epoch >= chain->first_epoch && epoch <= chain->last_epoch;
-}
-
 /* Return 1 if more pieces are needed, 0, or an error. */
 static int fetch_piece(struct ledger *l, u32 number)
 {
@@ -33,18 +28,22 @@ static int fetch_piece(struct ledger *l, u32 number)
 		       sprintf(line, "\nepoch %u\n", l->client->cluster->cfg.epoch));
 }
 
-int ledger_fetch_chain(struct ledger *l)
+int ledger_fetch_chain_for(struct ledger *l, const struct pbft_trust *trust)
 {
 	int ret = 1;
 
-	if (has_epoch(&l->chain, l->client->cluster->cfg.epoch))
-		return 0;
 	pbft_chain_free(&l->chain);
 	buf_clear(&l->rosters);
 	for (u32 number = 0; ret > 0; number++)
 		ret = fetch_piece(l, number);
-	return ret ?: pbft_chain_read(&l->chain, span_of(&l->rosters),
-				      &(struct pbft_trust){ .file = l->client->cluster }, l->why);
+	return ret ?: pbft_chain_read(&l->chain, span_of(&l->rosters), trust, l->why);
+}
+
+int ledger_fetch_chain(struct ledger *l)
+{
+	if (pbft_chain_has_epoch(&l->chain, l->client->cluster->cfg.epoch))
+		return 0;
+	return ledger_fetch_chain_for(l, &(struct pbft_trust){ .file = l->client->cluster });
 }
 
 /* ---- signatures ------------------------------------------------------------------------ */
@@ -142,7 +141,7 @@ int pbft_statement_collect(struct buf *note, const struct pbft_statement *s,
 	char who[PBFT_REPLICAS_TEXT_LEN];
 	int rc;
 
-	if (!has_epoch(chain, cluster->cfg.epoch))
+	if (!pbft_chain_has_epoch(chain, cluster->cfg.epoch))
 		return pbft_explain(why, -EAGAIN, "the roster of epoch %u is not known", cluster->cfg.epoch);
 	for (u32 id = 0; id < PBFT_N_MAX; id++)
 		c.fd[id].fd = -1;

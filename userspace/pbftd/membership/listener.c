@@ -26,7 +26,7 @@ struct pbft_listener {
 	bool niced;
 };
 
-/* Keep strangers from slowing the replica. On Linux the nice value is per thread. */
+/* Keep unauthenticated peers from slowing the replica. On Linux the nice value is per thread. */
 static void lower_priority(struct pbft_listener *d)
 {
 	if (!d->niced)

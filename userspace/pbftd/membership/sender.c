@@ -105,6 +105,6 @@ int pbft_sender_main(void)
 	if (!isatty(STDIN_FILENO) && read(STDIN_FILENO, &job, sizeof(job)) == sizeof(job) &&
 	    memchr(job.db, 0, sizeof(job.db)) && !send_snapshot(&job, err))
 		return EXIT_SUCCESS;
-	pbft_log(LOG_WARNING, "a client gets no snapshot: %s", err);
+	pbft_log(LOG_WARNING, "cannot send a snapshot to a client: %s", err);
 	return EXIT_FAILURE;
 }

@@ -108,6 +108,30 @@ int mvcc_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 	return mvcc_find_event(m, pos, &k, e);
 }
 
+int mvcc_walk_events(struct mvcc *m, struct mvcc_pos *at, struct mvcc_pos until, mvcc_event_fn *fn,
+		     void *arg)
+{
+	struct pbft_pairs pairs;
+	struct mvcc_event e;
+	struct mvcc_key k;
+	MDB_val key, value;
+	u32 work = 0;
+	int ret = mvcc_scan(m, &pairs, mvcc_key_pos(&k, MVCC_EVENT, *at), 1);
+
+	*at = until;
+	while (!ret && (ret = pbft_pairs_next(&pairs, &key, &value)) > 0) {
+		ret = mvcc_decode_event(m, &key, &value, &e);
+		if (ret || !mvcc_before(e.v.pos, until))
+			break;
+		ret = fn(m, &e, &work, arg);
+		if (ret > 0)
+			*at = e.v.pos;
+	}
+	pbft_pairs_end(&pairs);
+	mvcc_count_work(m, MVCC_SEEK + work);
+	return min(ret, 0);
+}
+
 /* Get the first event at or after @pos. Try a lookup first, because it is cheaper than a scan. */
 int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 {

@@ -45,37 +45,17 @@ static bool add_event(struct mvcc *m, const struct mvcc_event *e, bool values)
 	return false;
 }
 
-/* List the events from *@at to @until that the client may read, and advance *@at. */
-static int list_events(struct mvcc *m, struct mvcc_pos *at, struct mvcc_pos until, bool values)
+static int list_event(struct mvcc *m, const struct mvcc_event *e, u32 *work, void *flags)
 {
-	struct pbft_pairs pairs;
-	struct mvcc_event e;
-	struct mvcc_key k;
-	MDB_val key, value;
-	u32 work = 0;
-	int ret = mvcc_scan(m, &pairs, mvcc_key_pos(&k, MVCC_EVENT, *at), 1);
-
-	*at = until;
-	while (!ret && (ret = pbft_pairs_next(&pairs, &key, &value)) > 0) {
-		ret = mvcc_decode_event(m, &key, &value, &e);
-		if (ret || !mvcc_before(e.v.pos, until))
-			break;
-		work += MVCC_STEP;
-		if (work > m->budget || (e.key.len && mvcc_may_key(m, PBFT_ACCESS_READ, e.key) &&
-					 !add_event(m, &e, values))) {
-			*at = e.v.pos;
-			break;
-		}
-	}
-	pbft_pairs_end(&pairs);
-	mvcc_count_work(m, MVCC_SEEK + work);
-	return ret;
+	*work += MVCC_STEP;
+	return *work > m->budget || (e->key.len && mvcc_may_key(m, PBFT_ACCESS_READ, e->key) &&
+				     !add_event(m, e, *(u8 *)flags & MVCC_LOG_VALUES));
 }
 
 int mvcc_op_log(struct mvcc *m, struct mvcc_reader *r)
 {
 	const size_t start = m->out->len;
-	const u8 flags = mvcc_get(r, 1);
+	u8 flags = mvcc_get(r, 1);
 	struct mvcc_pos at = mvcc_get_pos(r), until = mvcc_get_pos(r);
 	int ret;
 
@@ -89,7 +69,7 @@ int mvcc_op_log(struct mvcc *m, struct mvcc_reader *r)
 	if (!mvcc_before(at, until))
 		return MVCC_BUSY;
 	m->out->len += 12;
-	ret = list_events(m, &at, until, flags & MVCC_LOG_VALUES);
+	ret = mvcc_walk_events(m, &at, until, list_event, &flags);
 	mvcc_patch(m->out, start, at.rev, 8);
 	mvcc_patch(m->out, start + 8, at.index, 4);
 	return ret;

@@ -277,6 +277,13 @@ int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 int mvcc_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e);
 int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e);
 int mvcc_piece(struct mvcc *m, struct mvcc_pos pos, u32 piece, struct pbft_slice *out);
+/*
+ * Pass the events from *@at to @until to @fn, which adds its cost to *@work, and advance *@at. If
+ * @fn returns 1, the walk ends before that event.
+ */
+typedef int mvcc_event_fn(struct mvcc *m, const struct mvcc_event *e, u32 *work, void *arg);
+int mvcc_walk_events(struct mvcc *m, struct mvcc_pos *at, struct mvcc_pos until, mvcc_event_fn *fn,
+		     void *arg);
 /* Like mvcc_event(), and set @k to the key of its record. */
 int mvcc_find_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_key *k, struct mvcc_event *e);
 /* Given the newest version of a key in *@v, set *@v to the version at history position @at. */

@@ -34,43 +34,27 @@ static int describe(struct mvcc *m, const struct mvcc_event *e, const void *salt
 	return mvcc_decode_author(&entry->author, e->author) ? 0 : mvcc_damaged(m);
 }
 
-static int seal_event(struct mvcc *m, struct mvcc_tree *t, const struct mvcc_event *e,
-		      const struct pbft_digest *seed)
+struct sealing {
+	struct pbft_frontier *frontier;
+	const struct pbft_digest *seed;
+};
+
+static int seal_event(struct mvcc *m, const struct mvcc_event *e, u32 *work, void *arg)
 {
+	const struct sealing *s = arg;
 	struct pbft_entry_text text;
 	struct pbft_ledger_entry entry;
-	const int err = describe(m, e, pbft_entry_salt(seed, e->v.pos).b, &entry);
+	int err;
 
+	if (*work >= MVCC_PAGE_WORK)
+		return 1;
+	*work += e->key.len ? entry_work(e->key, e->v.vlen) : MVCC_STEP;
+	if (!e->key.len)
+		return 0;
+	err = describe(m, e, pbft_entry_salt(s->seed, e->v.pos).b, &entry);
 	if (!err)
-		pbft_frontier_add(&t->frontier, pbft_entry_print(&text, &entry));
+		pbft_frontier_add(s->frontier, pbft_entry_print(&text, &entry));
 	return err;
-}
-
-static int seal_some(struct mvcc *m, struct mvcc_tree *t, const struct pbft_digest *seed)
-{
-	const struct mvcc_pos until = mvcc_complete_until(m);
-	struct pbft_pairs pairs;
-	struct mvcc_event e;
-	struct mvcc_key k;
-	MDB_val key, value;
-	u32 work = 0;
-	int ret = mvcc_scan(m, &pairs, mvcc_key_pos(&k, MVCC_EVENT, t->sealed), 1);
-
-	t->sealed = until;
-	while (!ret && (ret = pbft_pairs_next(&pairs, &key, &value)) > 0) {
-		ret = mvcc_decode_event(m, &key, &value, &e);
-		if (ret || !mvcc_before(e.v.pos, until))
-			break;
-		if (work >= MVCC_PAGE_WORK) {
-			t->sealed = e.v.pos;
-			break;
-		}
-		work += e.key.len ? entry_work(e.key, e.v.vlen) : MVCC_STEP;
-		ret = e.key.len ? seal_event(m, t, &e, seed) : 0;
-	}
-	pbft_pairs_end(&pairs);
-	mvcc_count_work(m, MVCC_SEEK + work);
-	return ret;
 }
 
 static int seal(struct mvcc *m, struct mvcc_tree *t, const struct pbft_digest *seed)
@@ -84,7 +68,8 @@ static int seal(struct mvcc *m, struct mvcc_tree *t, const struct pbft_digest *s
 	}
 	before = *t;
 	if (!err && mvcc_before(t->sealed, mvcc_complete_until(m)))
-		err = seal_some(m, t, seed);
+		err = mvcc_walk_events(m, &t->sealed, mvcc_complete_until(m), seal_event,
+				       &(struct sealing){ &t->frontier, seed });
 	if (!err && t->frontier.size != before.frontier.size)
 		err = mvcc_tree_note_run(m, &before, t, seed);
 	return err ?: mvcc_tree_store(m, t) ?: mvcc_tree_offer(m, t);

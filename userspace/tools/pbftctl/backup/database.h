@@ -84,16 +84,17 @@ struct evidence {
 	const struct pbft_rescue *rescue;
 };
 
-void print_info(FILE *f, const struct pbft_snap_info *info, const struct evidence *known);
-/* Read the whole file, and recompute its digest. */
-int verify_snapshot(const struct command *cmd, const char *path, struct pbft_snap_info *info);
-int check_signatures(const struct command *cmd, const struct pbft_snap_info *info,
-		     struct pbft_trust trust, struct evidence *known);
-
 /* What the operator accepts of a database of etcd. */
 struct import_options {
 	bool without_auth, ignore_alarm;
 };
+
+void print_info(FILE *f, const struct pbft_snap_info *info, const struct evidence *known);
+/* Read the whole file, and recompute its digest. With @accepted, also call demand_decisions(). */
+int verify_snapshot(const struct command *cmd, const char *path,
+		    const struct import_options *accepted, struct pbft_snap_info *info);
+int check_signatures(const struct command *cmd, const struct pbft_snap_info *info,
+		     struct pbft_trust trust, struct evidence *known);
 
 #define IMPORT_ARGS	"[--without-auth] [--ignore-alarm]"
 #define IMPORT_OPTIONS(o) \

@@ -184,7 +184,8 @@ int check_signatures(const struct command *cmd, const struct pbft_snap_info *inf
 	return check_epoch(cmd, NULL, info, &known->confirmed);
 }
 
-int verify_snapshot(const struct command *cmd, const char *path, struct pbft_snap_info *info)
+int verify_snapshot(const struct command *cmd, const char *path,
+		    const struct import_options *accepted, struct pbft_snap_info *info)
 {
 	struct pbft_snap_file f;
 	char err[PBFT_ERR_MAX];
@@ -192,8 +193,11 @@ int verify_snapshot(const struct command *cmd, const char *path, struct pbft_sna
 
 	if (rc)
 		return rc;
+	if (accepted)
+		demand_decisions(&f, accepted);
 	progress_begin("verifying");
 	rc = pbft_snap_verify(&f, info, err) ? failed(cmd, "%s", err) : 0;
+	progress_end();
 	close(f.fd);
 	return rc;
 }
@@ -257,7 +261,8 @@ static int run_verify(const struct command *cmd, int argc, char **argv)
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1);
 	const bool asks = cluster || key;
 
-	rc = rc ?: (asks ? find_cluster(cmd, &c, cluster) : 0) ?: verify_snapshot(cmd, path, &info);
+	rc = rc ?: (asks ? find_cluster(cmd, &c, cluster) : 0) ?:
+	     verify_snapshot(cmd, path, NULL, &info);
 	if (!rc && asks && info.etcd.revision)
 		rc = failed(cmd, "no cluster can confirm a snapshot of etcd: leave out -c and -k");
 	if (!rc && !asks && !info.etcd.revision && usual_cluster_file())

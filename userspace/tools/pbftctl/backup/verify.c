@@ -73,7 +73,8 @@ static int verify_signed_snapshot(const struct command *cmd, const char *path, c
 {
 	struct pbft_snap_info info = {};
 	struct evidence known = {};
-	const int rc = verify_snapshot(cmd, path, &info) ?: check_signatures(cmd, &info, *trust, &known);
+	const int rc = verify_snapshot(cmd, path, NULL, &info) ?:
+		       check_signatures(cmd, &info, *trust, &known);
 
 	if (!rc)
 		print_info(stdout, &info, &known);

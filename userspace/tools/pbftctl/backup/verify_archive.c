@@ -33,7 +33,7 @@ static void __printf(2, 3) add_sentence(struct json_object *list, const char *fm
 	json_object_array_add(list, json_object_new_string(text));
 }
 
-/* After a hole, the suspects are listed with it. Any others are innocent. */
+/* List the suspects with the hole that precedes them. Without a hole, forget them. */
 static void judge_suspects(struct audit *t)
 {
 	const size_t count = json_object_array_length(t->suspects);

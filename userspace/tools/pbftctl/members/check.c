@@ -31,17 +31,18 @@ static int check_card(const struct command *cmd, const char *path)
 }
 
 static void report(const struct command *cmd, const struct pbft_cluster *c,
-		   const struct pbft_members *m, const char *path)
+		   const struct pbft_members *m, const char *path, bool has_all_rules)
 {
 	if (wants_json) {
 		struct json_object *o = cluster_json(c);
 
 		put_control(o, c);
+		put_bool(o, "roles_complete", m->now && has_all_rules);
 		if (m->now)
 			put_roles(o, m);
 		print_json(o);
 	} else {
-		describe_file(c, m, path);
+		describe_file(c, m, path, has_all_rules);
 		if (m->now && c->admins[0].name[0])
 			puts("Compare the fingerprint with each of the other organisations, not only with the coordinator.");
 	}
@@ -52,12 +53,13 @@ static void report(const struct command *cmd, const struct pbft_cluster *c,
 static int run(const struct command *cmd, int argc, char **argv)
 {
 	struct pbft_members m = {};
-	const char *path = NULL;
+	const char *path = NULL, *snapshot = NULL;
+	const struct opt opts[] = { { .name = "restore", .value = &snapshot } };
 	struct pbft_cluster c;
 	char err[512];
 	int rc;
 
-	if (parse_args(cmd, argc, argv, NULL, 0, &path, 0, 1))
+	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 0, 1))
 		return EXIT_USAGE;
 	if (path && names_card(path))
 		return check_card(cmd, path);
@@ -66,9 +68,9 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return usage_error(cmd, "%s", err);
 	if (load_cluster(cmd, &c, path))
 		return EXIT_FAILED;
-	rc = examine_file(cmd, &c, &m, path);
+	rc = examine_file(cmd, &c, &m, path, snapshot);
 	if (!rc)
-		report(cmd, &c, &m, path);
+		report(cmd, &c, &m, path, snapshot || !pbft_digest_is_set(&c.restored.snapshot));
 	pbft_members_free(&m);
 	pbft_cluster_free(&c);
 	return rc;
@@ -76,10 +78,12 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_check = {
 	.name = "check",
-	.args = "[CLUSTERFILE|CARD]",
+	.args = "[CLUSTERFILE|CARD] [--restore SNAPSHOT]",
 	.summary = "Check a cluster file, and say who controls the cluster.",
 	.help =
 	"Prints the file and line of the first error. The default file is $PBFT_CLUSTER,\n"
-	"else " PBFT_CONF_DIR "/cluster.conf.\n",
+	"else " PBFT_CONF_DIR "/cluster.conf.\n"
+	"  --restore SNAPSHOT  the snapshot with which a founding file begins, which has\n"
+	"                      the rules of its roles\n",
 	.run = run,
 };

@@ -4,6 +4,7 @@
 #include "control.h"
 #include "lib/config/setting.h"
 #include "show_roles.h"
+#include "tools/pbftctl/backup/database.h"
 
 #define COLUMNS	100
 
@@ -67,19 +68,19 @@ static u64 of_same_owner(const struct pbft_node *nodes, u32 count, u32 i)
 }
 
 /* Among organisations, all keys without an owner may be those of one of them. */
-static void warn_of_strangers(const struct command *cmd, const struct pbft_cluster *c)
+static void warn_of_unowned_keys(const struct command *cmd, const struct pbft_cluster *c)
 {
-	u32 named = 0, strangers = 0;
+	u32 named = 0, unowned = 0;
 
 	for (u32 i = 0; i < c->n_admins; i++)
 		named += !!c->admins[i].name[0];
 	for (u32 i = 0; i < c->n_replicas; i++)
-		strangers += !c->replicas[i].name[0];
+		unowned += !c->replicas[i].name[0];
 	if (named < 2)
 		return;
-	if (strangers || named < c->n_admins)
-		failed(cmd, "warning: %u administrators and %u voters belong to no organisation, so find out who has their keys",
-		       c->n_admins - named, strangers);
+	if (unowned || named < c->n_admins)
+		failed(cmd, "warning: no organisation owns %u of the administrators and %u of the voters, so find out who has their keys",
+		       c->n_admins - named, unowned);
 	if (2 * c->approvals <= c->n_admins)
 		failed(cmd, "warning: a change needs only %u of the %u administrators, which is no majority",
 		       c->approvals, c->n_admins);
@@ -106,7 +107,7 @@ void warn_of_owners(const struct command *cmd, const struct pbft_cluster *c)
 	const struct pbft_voters *v = PBFT_VOTERS(&c->cfg);
 	u64 set;
 
-	warn_of_strangers(cmd, c);
+	warn_of_unowned_keys(cmd, c);
 	warn_of_borrowed_roles(cmd, c);
 	for (u32 i = 0; i < c->n_replicas; i++) {
 		set = of_same_owner(c->replicas, c->n_replicas, i);
@@ -127,13 +128,32 @@ void warn_of_owners(const struct command *cmd, const struct pbft_cluster *c)
 
 /* ---- a whole cluster file -------------------------------------------------------------- */
 
+static int take_saved_rules(const struct command *cmd, const struct pbft_cluster *c,
+			    struct pbft_members *m, const char *snapshot)
+{
+	struct pbft_snap_info info = {};
+	int rc;
+
+	if (!pbft_cluster_is_founding(c) || !pbft_digest_is_set(&c->restored.snapshot))
+		return usage_error(cmd, "--restore needs a founding file from pbftctl init --from");
+	rc = verify_snapshot(cmd, snapshot, NULL, &info);
+	if (!rc && !pbft_digest_eq(&info.id, &c->restored.snapshot))
+		rc = failed(cmd, "%s is snapshot %.8s, but the cluster begins with snapshot %.8s",
+			    snapshot, pbft_digest_text(&info.id).s,
+			    pbft_digest_text(&c->restored.snapshot).s);
+	swap(m->rules, info.members.rules);
+	pbft_snap_info_free(&info);
+	return rc;
+}
+
 int examine_file(const struct command *cmd, struct pbft_cluster *c, struct pbft_members *m,
-		 const char *path)
+		 const char *path, const char *snapshot)
 {
 	char why[PBFT_REFUSAL_MAX] = "out of memory";
+	const int rc = snapshot ? take_saved_rules(cmd, c, m, snapshot) : 0;
 
-	if (!pbft_cluster_is_founding(c))
-		return 0;
+	if (rc || !pbft_cluster_is_founding(c))
+		return rc;
 	if (pbft_members_of_file(m, c, why) || pbft_members_found(m, NULL, why))
 		return failed(cmd, "%s: %s", path, why);
 	c->fingerprint = m->now->fingerprint;
@@ -173,7 +193,8 @@ static void print_machines(const struct pbft_cluster *c)
 	}
 }
 
-static void print_clients(const struct pbft_cluster *c, const struct pbft_members *m)
+static void print_clients(const struct pbft_cluster *c, const struct pbft_members *m,
+			  bool has_all_rules)
 {
 	for (const struct pbft_node *n = c->clients; n < c->clients + c->n_clients; n++) {
 		if (n->relay || pbft_cluster_member_of_client(c, n->id))
@@ -189,7 +210,7 @@ static void print_clients(const struct pbft_cluster *c, const struct pbft_member
 	if (c->open_clients)
 		puts("anybody may use the service without being registered, because of OpenClients");
 	if (m->now)
-		print_roles(m, m->bytes || !pbft_digest_is_set(&c->restored.snapshot));
+		print_roles(m, has_all_rules);
 	else
 		puts("the roles of these clients are in the cluster: pbftctl members shows them");
 }
@@ -209,7 +230,8 @@ static void print_settings(const struct pbft_cluster *c)
 	putchar('\n');
 }
 
-void describe_file(const struct pbft_cluster *c, const struct pbft_members *m, const char *path)
+void describe_file(const struct pbft_cluster *c, const struct pbft_members *m, const char *path,
+		   bool has_all_rules)
 {
 	printf("%s: cluster 0x%016" PRIx64 ", epoch %u: %u replicas, %s, quorum %u, %u clients\n", path,
 	       c->cfg.cluster, c->cfg.epoch, c->cfg.n, SURVIVED(&c->cfg), PBFT_VOTERS(&c->cfg)->quorum,
@@ -222,7 +244,7 @@ void describe_file(const struct pbft_cluster *c, const struct pbft_members *m, c
 		puts("this is no founding file, so it only claims its fingerprint, which does not cover what follows");
 	print_control(c);
 	print_machines(c);
-	print_clients(c, m);
+	print_clients(c, m, has_all_rules);
 	print_start(c);
 	print_settings(c);
 }

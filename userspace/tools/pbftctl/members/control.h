@@ -22,12 +22,17 @@ void warn_of_owners(const struct command *cmd, const struct pbft_cluster *c);
 
 /*
  * Give the cluster file @c its fingerprint, if it is a founding file, and set @m to the membership
- * with which it then begins. Otherwise @m stays empty. Return 0, or an exit status after an error.
+ * with which it then begins. Otherwise @m stays empty. @snapshot is NULL, or the file of the state
+ * with which the cluster begins. Return 0, or an exit status after an error.
  */
 int examine_file(const struct command *cmd, struct pbft_cluster *c, struct pbft_members *m,
-		 const char *path);
-/* Describe all of the cluster file @c that gives somebody power. @m is from examine_file(). */
-void describe_file(const struct pbft_cluster *c, const struct pbft_members *m, const char *path);
+		 const char *path, const char *snapshot);
+/*
+ * Describe all of the cluster file @c that gives somebody power. @m is from examine_file(), and
+ * lacks the rules of a restored cluster unless that has had the snapshot.
+ */
+void describe_file(const struct pbft_cluster *c, const struct pbft_members *m, const char *path,
+		   bool has_all_rules);
 /* Warn of what is unsafe in @c. */
 void warn_of_file(const struct command *cmd, const struct pbft_cluster *c);
 

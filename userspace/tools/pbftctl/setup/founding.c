@@ -40,12 +40,6 @@ static void print_key(struct draft *d, const char *name, const u8 key[32])
 	fprintf(d->out, "%s = %s\n", name, text);
 }
 
-static void print_marked(struct draft *d, const char *key, const char *value)
-{
-	if (*value)
-		fprintf(d->out, PBFT_MARK "%s = %s\n", key, value);
-}
-
 /* ---- voters ---------------------------------------------------------------------------- */
 
 /* Return the saved cluster's voter that @v stands for: that at its endpoint, or of its owner. */
@@ -118,7 +112,7 @@ static void print_voters(struct draft *d)
 				pbft_node_endpoint(endpoint, v->machine), v->weight);
 			print_key(d, "PublicKey", v->machine->public_key);
 			print_key(d, "SignKey", v->machine->sign_key);
-			print_marked(d, "Name", v->card->name);
+			pbft_print_marked(d->out, "Name", v->card->name);
 		}
 	}
 }
@@ -129,7 +123,7 @@ static void print_admin(struct draft *d, u32 id, const u8 sign_key[32], const ch
 {
 	fprintf(d->out, "[Admin]\nId = %u\n", id);
 	print_key(d, "SignKey", sign_key);
-	print_marked(d, "Name", name);
+	pbft_print_marked(d->out, "Name", name);
 }
 
 static void print_admins(struct draft *d)
@@ -169,8 +163,8 @@ static void print_client(struct draft *d, u32 id, const u8 key[32], const char *
 {
 	fprintf(d->out, "[Client]\nId = %u\n", id);
 	print_key(d, "PublicKey", key);
-	print_marked(d, "Name", name);
-	print_marked(d, "Role", role);
+	pbft_print_marked(d->out, "Name", name);
+	pbft_print_marked(d->out, "Role", role);
 }
 
 /* Return the card whose client takes the place of the saved cluster's client @id, or NULL. */
@@ -260,7 +254,7 @@ static int print_settings(struct draft *d)
 	if (!strcmp(f->service, "mvcc") && !is_set(&f->set, "Retain"))
 		fprintf(d->out, "Retain = %s\n", old && old->retain ?
 			pbft_value_text(text, PBFT_VALUE_RETENTION, old->retain) : DEFAULT_RETAIN);
-	print_marked(d, "Service", f->service);
+	pbft_print_marked(d->out, "Service", f->service);
 	return print_approvals(d);
 }
 

@@ -127,8 +127,11 @@ static int join_founding(struct joiner *n)
 	if (check_service(c->service))
 		return failed(n->o.cmd, "%s names no valid service: let pbftctl init write the founding file",
 			      n->path);
+	if (pbft_digest_is_set(&c->restored.snapshot) && !n->j->restore)
+		return usage_error(n->o.cmd, "the cluster begins with snapshot %.8s, which has the rules of its roles: name that file by --restore",
+				   pbft_digest_text(&c->restored.snapshot).s);
 	if (!wants_json)
-		describe_file(c, &n->founded, n->path);
+		describe_file(c, &n->founded, n->path, true);
 	fflush(stdout);
 	warn_of_file(n->o.cmd, c);
 	return owner_install(&n->o, c, c->service, machines) ?: report(n, c, c->service, machines);
@@ -141,12 +144,10 @@ static int check_chain(const struct joiner *n, struct admin_session *s, u64 dead
 	const struct pbft_trust trust = { n->j->fingerprint, &n->file };
 	char why[PBFT_PROOF_WHY_MAX] = "out of memory";
 	struct ledger l = LEDGER(admin_client(s), max_t(s64, deadline - now_ns(), 1), why);
-	struct pbft_chain chain = {};
-	int rc = ledger_fetch_chain(&l) ?: pbft_chain_read(&chain, l.chain.text, &trust, why);
+	int rc = ledger_fetch_chain_for(&l, &trust);
 
-	if (!rc && (n->file.cfg.epoch < chain.first_epoch || n->file.cfg.epoch > chain.last_epoch))
+	if (!rc && !pbft_chain_has_epoch(&l.chain, n->file.cfg.epoch))
 		rc = pbft_invalid(why, "it has no roster of epoch %u", n->file.cfg.epoch);
-	pbft_chain_free(&chain);
 	ledger_end(&l, rc);
 	if (rc == -EBADMSG)
 		return failed(n->o.cmd, "no chain of rosters leads from the fingerprint to the voters in %s, so do not use that file: %s",
@@ -198,7 +199,7 @@ static int install_current(struct joiner *n, const struct pbft_members *m)
 	if (rc)
 		return rc;
 	if (!wants_json)
-		describe_file(c, m, "the cluster now");
+		describe_file(c, m, "the cluster now", true);
 	fflush(stdout);
 	warn_of_file(n->o.cmd, m->next ?: c);
 	return owner_install(&n->o, c, service, machines) ?: report(n, c, service, machines);
@@ -234,11 +235,12 @@ int join_with_card(const struct join *j)
 	if (!pbft_digest_is_set(&j->fingerprint))
 		return failed(j->cmd, "%s is not a bundle, but a cluster file. To join with a card, read it by pbftctl check, compare the fingerprint with each of the other organisations, and give that by --fingerprint; a machine joins with its bundle from pbftctl init or invite, such as cluster/m1.bundle",
 			      n.path);
-	if (j->arg[1] || j->run || j->userspace || j->name || j->restore || j->client || j->listen[0])
-		return usage_error(j->cmd, "with a cluster file, join takes only --fingerprint, --dir and --service; the other options are for the bundle that it writes");
+	if (j->arg[1] || j->run || j->userspace || j->name || j->client || j->listen[0])
+		return usage_error(j->cmd, "with a cluster file, join takes only --fingerprint, --dir, --service and --restore; the other options are for the bundle that it writes");
 	if (pbft_cluster_parse(&n.file, n.path, j->b.text, err, sizeof(err)))
 		return failed(j->cmd, "%s", err);
-	rc = check_service_option(j->cmd, j->service) ?: examine_file(j->cmd, &n.file, &n.founded, n.path) ?:
+	rc = check_service_option(j->cmd, j->service) ?:
+	     examine_file(j->cmd, &n.file, &n.founded, n.path, j->restore) ?:
 	     check_fingerprint(j, &n.file) ?: owner_load(&n.o) ?: check_directory(&n) ?:
 	     n.founded.now ? join_founding(&n) : join_running(&n);
 	pbft_members_free(&n.founded);

@@ -58,7 +58,7 @@ static int consult_files(const struct command *cmd, struct saved *s, char *err)
 }
 
 /* Without any cluster file, only the user can recognize the signers, so the record says "unconfirmed". */
-static int accept_stranger(const struct command *cmd, const struct saved *s)
+static int accept_self_signed(const struct command *cmd, const struct saved *s)
 {
 	const struct pbft_trust own = { .fingerprint = pbft_snap_fingerprint(&s->info) };
 	struct pbft_signers signers;
@@ -73,28 +73,20 @@ static int accept_stranger(const struct command *cmd, const struct saved *s)
 
 int saved_read(const struct command *cmd, struct saved *s)
 {
-	struct pbft_snap_file f;
 	char err[PBFT_ERR_MAX];
-	int rc = open_snapshot(cmd, s->path, &f);
+	const int rc = verify_snapshot(cmd, s->path, &s->accepted, &s->info) ?:
+		       consult_files(cmd, s, err);
 
-	if (rc)
-		return rc;
-	demand_decisions(&f, &s->accepted);
-	progress_begin("verifying");
-	rc = pbft_snap_verify(&f, &s->info, err) ? failed(cmd, "%s", err) : 0;
-	progress_end();
-	close(f.fd);
-	rc = rc ?: consult_files(cmd, s, err);
 	if (rc || s->confirmed || s->unconfirmed)
 		return rc;
-	if (f.import)
+	if (s->info.etcd.revision)
 		return !*err ? 0 : failed(cmd, "%s is a database of etcd, and no backup of the cluster whose file is here; to import it, give --unconfirmed",
 					  s->path);
 	if (!s->info.proof.len)
 		return failed(cmd, "%s has no signatures, so one replica could have forged it; " PBFT_UNCONFIRMED_ADVICE,
 			      s->path);
 	if (!*err)
-		return accept_stranger(cmd, s);
+		return accept_self_signed(cmd, s);
 	return failed(cmd, "%s: %s; name the saved cluster's file by -c, or if you trust the snapshot all the same, give --unconfirmed",
 		      s->path, err);
 }
