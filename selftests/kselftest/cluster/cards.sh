@@ -20,7 +20,7 @@ pbftctl init org?/*.card --set Window=16 --set CheckpointInterval=8 --set Timeou
 fingerprint=$(pbftctl check founding.conf | sed -n 's/^fingerprint  *//p')
 for id in 0 1 2 3; do
 	{ at $id pbftctl join ../founding.conf --fingerprint "$fingerprint" &&
-		in_ns $id pbftctl join org$id/cluster/*.bundle --dir m$id >out; } ||
+		in_ns $id pbftctl join "org$id/cluster/$(address $id)"*.bundle --dir m$id >out; } ||
 		bail "join failed: $(cat err)"
 	background "pbftd-$id" ip netns exec "$NS$id" sh -c "exec $(cat out) --journal-size 16M"
 done
