@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <inttypes.h>
+#include <openssl/evp.h>
 
 #include "entry.h"
 #include "lib/config/cluster.h"
@@ -17,11 +18,8 @@ static char *put_number(char *at, u64 number)
 
 static char *put_base64(char *at, const u8 bytes[32], bool exists)
 {
-	char text[PBFT_KEY_TEXT_LEN + 1] = "-";
-
-	if (exists)
-		pbft_key_to_text(text, bytes);
-	return stpcpy(stpcpy(at, "\t"), text);
+	*at++ = '\t';
+	return exists ? at + EVP_EncodeBlock((u8 *)at, bytes, 32) : stpcpy(at, "-");
 }
 
 struct span pbft_entry_print(struct pbft_entry_text *text, const struct pbft_ledger_entry *e)
