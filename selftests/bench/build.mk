@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0
-# bench-insn counts the instructions of the core's hot path, for `make bench-insn`.
+# bench-insn counts the instructions of the hot paths of the core and of libpbft, for `make bench-insn`.
 
 bench := selftests/bench
 
-progs += $(addprefix bench-,insn checkpoint fill)
+progs += $(addprefix bench-,insn insn-client checkpoint fill)
 bench-insn-src = $(bench)/insn.c $(bench)/insn-count.c
+bench-insn-client-src = $(bench)/insn-client.c
 bench-checkpoint-src = $(bench)/checkpoint.c
 bench-fill-src = $(bench)/fill.c
 progs += wan-link
@@ -38,8 +39,8 @@ bench-faults:
 	B=$(B) $(bench)/faults.py $(ARGS)
 
 .PHONY: bench-insn
-## bench-insn: compare the core's instruction counts with insn.txt; UPDATE=1 rewrites that
-bench-insn: $(B)/bin/bench-insn
+## bench-insn: compare the instruction counts with insn.txt; UPDATE=1 rewrites that
+bench-insn: $(B)/bin/bench-insn $(B)/bin/bench-insn-client
 	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/insn.py $(if $(UPDATE),--update)
 
 .PHONY: bench-module

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""Instructions of the core for one ordered operation, held against committed figures.
+"""Instructions of the core and of libpbft for one operation, held against committed figures.
 
 Runs bench-insn under callgrind, which counts the same on every run, and adds up by
 source line, so that a function has its own whether it was inlined or not. What hashes,
@@ -24,20 +24,27 @@ import tempfile
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.dirname(os.path.dirname(HERE))
 B = os.path.join(TOP, os.environ.get("B", "build"))
-PROGRAM = os.path.join(B, "bin/bench-insn")
 FIGURES = os.path.join(HERE, "insn.txt")
-OURS = ("kmod/core/", "userspace/include/")
+# The sources whose instructions count, for each program.
+OURS = {"bench-insn": ("kmod/core/", "userspace/include/"),
+        "bench-insn-client": ("kmod/", "userspace/")}
 SLACK = 0.03
 WORTH = 0.01        # of the total: a function that small may grow unnoticed
 LIMIT = 120         # seconds for one run, by far
 
-# name: arguments of bench-insn
+# name: the program and its arguments
 WORKLOADS = {
-    "0/0, 1 client, n = 4": "-n 4 -c 1 -o 1000",
-    "0/0, 16 clients, n = 4": "-n 4 -c 16 -o 2000",
-    "4096/0, 1 client, n = 4": "-n 4 -c 1 -q 4096 -o 500",
-    "0/4096, 1 client, n = 4": "-n 4 -c 1 -r 4096 -o 500",
-    "0/0, 1 client, n = 10": "-n 10 -c 1 -o 300",
+    "0/0, 1 client, n = 4": "bench-insn -n 4 -c 1 -o 1000",
+    "0/0, 16 clients, n = 4": "bench-insn -n 4 -c 16 -o 2000",
+    "4096/0, 1 client, n = 4": "bench-insn -n 4 -c 1 -q 4096 -o 500",
+    "0/4096, 1 client, n = 4": "bench-insn -n 4 -c 1 -r 4096 -o 500",
+    "0/0, 1 client, n = 10": "bench-insn -n 10 -c 1 -o 300",
+    "a client's put": "bench-insn-client put 1 32 500",
+    "a client's put, 64 outstanding": "bench-insn-client put 64 32 6400",
+    "a client's put of 16 KB": "bench-insn-client put 1 16000 50",
+    "a client's get": "bench-insn-client get 1 16 500",
+    "a client's get, 64 outstanding": "bench-insn-client get 64 16 6400",
+    "a client's bulk read": "bench-insn-client bulk 16 16 800",
 }
 WINDOW = 256            # the default
 # What does not depend on the compiler.
@@ -82,7 +89,8 @@ class Source:
 class Callgrind:
     """Own instructions by (file, function) of our sources."""
 
-    def __init__(self, path):
+    def __init__(self, path, prefixes):
+        self.prefixes = prefixes
         self.sources = {}
         self.cost = collections.Counter()
         name, skip = None, False
@@ -98,10 +106,9 @@ class Callgrind:
                         self.add(name, int(line), int(cost))
                     skip = False
 
-    @staticmethod
-    def ours(path):
+    def ours(self, path):
         path = os.path.relpath(os.path.join(TOP, path), TOP)
-        return path if path.startswith(OURS) else None
+        return path if path.startswith(self.prefixes) else None
 
     def add(self, name, line, cost):
         if name not in self.sources:
@@ -113,21 +120,22 @@ class Callgrind:
 
 def measure(arguments):
     """({count: per operation}, {(file, function): instructions per operation})"""
+    program, *words = arguments.split()
     with tempfile.TemporaryDirectory() as where:
         out = os.path.join(where, "callgrind")
         done = subprocess.run(
             ["valgrind", "--tool=callgrind", "--collect-atstart=no",
              "--toggle-collect=bench_measured", "--compress-strings=no",
              "--compress-pos=no", f"--callgrind-out-file={out}",
-             PROGRAM, *arguments.split()],
+             os.path.join(B, "bin", program), *words],
             cwd=TOP, capture_output=True, text=True, timeout=LIMIT, check=False)
         if done.returncode:
-            raise Failed(f"bench-insn {arguments} fails: {done.stderr[-1000:]}")
-        cost = Callgrind(out).cost
+            raise Failed(f"{arguments} fails: {done.stderr[-1000:]}")
+        cost = Callgrind(out, OURS[program]).cost
     counts = json.loads(done.stdout)
     ops = counts.pop("operations")
     if not cost:
-        raise Failed("callgrind saw nothing of kmod/core: built without -g?")
+        raise Failed("callgrind saw nothing of our sources: built without -g?")
     return ({k: round(v / ops, 2) for k, v in counts.items()},
             {k: round(v / ops, 1) for k, v in cost.items() if v >= ops / 20})
 
@@ -141,11 +149,11 @@ def total(functions):
 def write_figures(measured):
     with open(FIGURES, "w", encoding="utf-8") as f:
         f.write("# Written by insn.py --update: what one ordered operation takes, of all\n"
-                "# replicas together. Instructions of kmod/core by function.\n"
+                "# replicas together or of a client. Instructions by function.\n"
                 f"compiler\t{compiler()}\n")
         for name, (counts, functions) in measured.items():
             f.write(f"\nworkload\t{name}\ntotal\t{total(functions):.0f}\n")
-            for what in COUNTS:
+            for what in filter(counts.__contains__, COUNTS):
                 f.write(f"count\t{what}\t{counts[what]}\n")
             for (file, function), cost in sorted(functions.items(), key=lambda x: -x[1]):
                 if cost < total(functions) / 1000:
@@ -219,7 +227,7 @@ def judge_instructions(tap, name, was, old, new, skip):
         return
     now = total(new)
     tap.ok(now <= was * (1 + SLACK),
-           f"{name}: {now:.0f} instructions of the core, {was:.0f} committed")
+           f"{name}: {now:.0f} instructions, {was:.0f} committed")
     more = grown(was, old, new)
     tap.ok(not more, f"{name}: no function grew")
     for growth, what, before, after in more[:15]:
@@ -253,7 +261,8 @@ def tests():
             continue
         old, old_functions = figures[name]
         counts, functions = measure(arguments)
-        judge_counts(tap, name, old, counts)
+        if counts:
+            judge_counts(tap, name, old, counts)
         judge_instructions(tap, name, old["total"], old_functions, functions, skip)
     return tap.end()
 

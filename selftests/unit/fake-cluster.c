@@ -7,6 +7,7 @@
 
 #include "core/base/subclient.h"
 #include "core/base/pace.h"
+#include "core/base/packed.h"
 #include "fake-cluster.h"
 #include "lib/ops/kv.h"
 #include "pair-key.h"
@@ -98,10 +99,24 @@ void fake_exit(struct fake *fk)
 		free(fk->queue[i].data);
 }
 
+/* Give all operations of the packed @op the same @letter as their result. */
+static u32 packed_result(const struct pbft_packed *op, char letter, u8 *out)
+{
+	struct pbft_packed_result *r = (void *)out;
+
+	*r = (struct pbft_packed_result){ PBFT_ST_OK, op->count, cpu_to_le16(1) };
+	r->result[0] = letter;
+	return sizeof(*r) + 1;
+}
+
 u32 fake_result(const struct fake *fk, const void *op, u32 len, u8 *out)
 {
 	u32 want = fk->result_len ?: len + 2;
 
+	if (fk->packs && pbft_op_begins_with(op, len, PBFT_PACKING_QUERY))
+		return (u8 *)mempcpy(out, PBFT_PACKED_MAGIC, sizeof(PBFT_PACKED_MAGIC)) - 1 - out;
+	if (fk->packs && pbft_packed_check(op, len))
+		return packed_result(op, 'r', out);
 	memset(out, 'x', want + 1);
 	memcpy(out, "r:", 2);
 	memcpy(out + 2, op, min(len, want - 2));
@@ -355,7 +370,7 @@ void fake_duplicate(struct fake *fk)
 
 static void take_read(struct fake *fk, u32 replica, const struct pbft_request *req)
 {
-	u8 msg[sizeof(struct pbft_reply) + 1 + PBFT_MAC_LEN] __aligned(8);
+	u8 msg[sizeof(struct pbft_reply) + 8 + PBFT_MAC_LEN] __aligned(8);
 	struct fake_replica *r = &fk->r[replica];
 	struct pbft_reply *m = (void *)msg;
 	u32 len = r->found ? 1 : 0;
@@ -373,6 +388,9 @@ static void take_read(struct fake *fk, u32 replica, const struct pbft_request *r
 	if (r->way & FAKE_SILENT)
 		return;
 	memset(m, 0, sizeof(*m));
+	m->result[0] = r->found;
+	if (fk->packs && pbft_packed_check(req->op, le32_to_cpu(req->op_len)))
+		len = packed_result((const void *)req->op, r->found, m->result);
 	pbft_wire_header(&m->hdr, &fk->wire, PBFT_READ_REPLY, sizeof(*m) + len, replica,
 			 r->view, r->executed_seq);
 	m->client = cpu_to_le32(FAKE_CLIENT);
@@ -382,7 +400,6 @@ static void take_read(struct fake *fk, u32 replica, const struct pbft_request *r
 	m->t = req->hdr.seq;
 	m->result_len = cpu_to_le32(len);
 	m->full_len = cpu_to_le32(len);
-	m->result[0] = r->found;
 	pbft_result_digest(&m->result_digest, m->status, m->result, len);
 	if (fk->long_reads && req->replier != replica) {
 		m->flags = PBFT_REPLY_DIGEST_ONLY;

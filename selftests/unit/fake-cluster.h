@@ -95,6 +95,7 @@ struct fake {
 	bool refuse_older;	/* reject HELLOs, and ignore REQUESTs, of an older session */
 	bool stale_older;	/* answer STALE to REQUESTs of an older session */
 	bool lose_fragment;	/* every copy of a fragmented message lacks one fragment */
+	bool packs;		/* a message may carry several operations */
 	bool long_reads;	/* only the designated replier sends a READ's result */
 	/* If set, this answers each authentic READ instead of the replica. */
 	void (*serve_read)(u32 replica, const struct pbft_request *req);
