@@ -24,7 +24,9 @@ for id in 0 1 2 3; do
 		bail "join failed: $(cat err)"
 	background "pbftd-$id" ip netns exec "$NS$id" sh -c "exec $(cat out) --journal-size 16M"
 done
-for id in 0 1 2 3; do check "replica $id votes in the kernel" wait_kernel $id --voting; done
+for id in 0 1 2 3; do
+	check "replica $id votes in the kernel" wait_until wait_kernel $id --voting
+done
 check "an organisation writes its own key" at 0 pbft-kv -t "$DEADLINE" put /org0/price 12
 at 1 pbft-kv -t "$DEADLINE" put /org0/price 1
 check "another may not" grep -q 'permission denied' err
