@@ -4,9 +4,9 @@
 
 usage: layers.py [TREE]     another copy of the source tree
 
-scripts/layers.txt lists the directories from the bottom layer up. In the module and the core, files
-must not call each other in a cycle either. The check also limits the number of source files in a
-directory, so that it stays one layer or one group of tests. It prints TAP.
+scripts/layers.txt lists the directories from the bottom layer up. In the module, the core and
+libpbft, files must not call each other in a cycle either. The check also limits the number of
+source files in a directory, so that it stays one layer or one group of tests. It prints TAP.
 """
 import graphlib
 import re
@@ -155,6 +155,8 @@ def main() -> int:
         "each test is in a group of its suite": [*misplaced("kselftest"), *misplaced("user")],
         "each layer uses only those below it": list(upward(rank, module | programs)),
         "the module and the core have no call cycle": cycle(module),
+        "nor has libpbft": cycle({path: used for path, used in programs.items()
+                                  if TOP / "userspace/libpbft" in path.parents}),
     })
 
 

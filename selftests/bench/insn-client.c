@@ -10,7 +10,8 @@
 
 #include "../unit/fake-clock.h"
 #include "../unit/fake-cluster.h"
-#include "libpbft/client_priv.h"
+#include "lib/util/clock.h"
+#include "libpbft/client.h"
 
 /* The client asks only a quorum, and packs its operations, after some hundreds of them. */
 #define WARM_UP		512

@@ -31,7 +31,7 @@ static struct pbft_cluster cluster;
 static u64 shared_uses;
 static bool unforked = true;
 static struct pbft_transport transport = {
-	.guard = { .shared_uses = &shared_uses, .unforked = &unforked },
+	.port.guard = { .shared_uses = &shared_uses, .unforked = &unforked },
 };
 static struct pbft_client client;
 static struct pbft_voters voters;
@@ -130,9 +130,9 @@ static void tick(void)
 static void finish(struct pending *p, int err, u8 status, const void *result, u32 len)
 {
 	list_del(&p->node);
-	transport.calling = true;
+	transport.calls.calling = true;
 	p->done(p->arg, err, status, result, len);
-	transport.calling = false;
+	transport.calls.calling = false;
 	free(p);
 }
 
@@ -163,7 +163,7 @@ static u32 answer_read(u64 t, const struct pbft_result *res)
 	list_for_each_entry(p, &waiting, node) {
 		if (p->t != t)
 			continue;
-		client.batch = direct.st->head.seq;
+		client.flow.batch = direct.st->head.seq;
 		if (res)
 			finish(p, 0, res->status, res->data, res->len);
 		else if (p->packed)
@@ -315,8 +315,8 @@ void direct_open(u64 limit)
 		.cfg = { .n = VOTERS, .f = 1, .t_base = DIRECT_TIMEOUT, .read_only = true },
 	};
 	pbft_voters_init(&voters, &cluster.cfg);
-	client = (struct pbft_client){ .transport = &transport, .cluster = &cluster };
-	pbft_read_window_init(&client);
+	client = (struct pbft_client){ .transport = &transport, .channel.cluster = &cluster };
+	pbft_flow_init(&client.flow);
 	direct.client = &client;
 	open_store(limit);
 	must(pbft_mvcc_open(&direct.m, &client));
@@ -348,7 +348,7 @@ void direct_lose_history(void)
 	pbft_waiters_destroy(&direct.waiters);
 	pbft_store_close(direct.st);
 	open_store(limit);
-	client.batch = 0;
+	client.flow.batch = 0;
 	while (!list_empty(&waiting))
 		list_move_tail(waiting.next, &to_read);
 }

@@ -5,6 +5,7 @@
  */
 #include "../unit/tap.h"
 #include "direct.h"
+#include "libpbft/client_priv.h"
 #include "libpbft/mvcc/priv.h"
 
 #define OTHER		101
@@ -130,7 +131,7 @@ static void test_sizes(void)
 		CALL(PBFT_MVCC_DELETE, ALL);
 		fill('k', keys, sizes[i]);
 		for (u32 window = 16 * 1024; window < 4 << 20; window *= 7) {
-			direct.client->bulk.bytes = window;
+			direct.client->flow.bulk.bytes = window;
 			right &= !!list_in_pages(keys, sizes[i], 0);
 		}
 	}
@@ -175,7 +176,7 @@ static void test_splits(void)
 
 	direct_open(1ull << 32);
 	fill('k', 30000, 100);
-	direct.client->bulk.bytes = 2 << 20;
+	direct.client->flow.bulk.bytes = 2 << 20;
 	begin_counting();
 	ok(list_in_pages(30000, 100, 0) && round_trips() < 20, "80 pages of small values are read many at once");
 	for (u32 i = 0; i < 30; i++) {
@@ -213,9 +214,9 @@ static void test_large_writes(void)
 	struct pbft_cluster as_by_init;
 
 	direct_open(1ull << 32);
-	as_by_init = *direct.client->cluster;
+	as_by_init = *direct.client->channel.cluster;
 	as_by_init.cfg.inline_max = 16384;
-	direct.client->cluster = &as_by_init;
+	direct.client->channel.cluster = &as_by_init;
 	write_at_once(288, 4096);
 	ok(direct.ordered == 96 && !failed, "three transactions of 4 KB share an operation");
 	ok(write_at_once(288, 4096) <= 2, "48 such operations are in flight");
@@ -334,7 +335,7 @@ static void test_lagging_watch(void)
 	char keys[10][8];
 
 	direct_open(1ull << 32);
-	direct.client->bulk.bytes = 2 << 20;
+	direct.client->flow.bulk.bytes = 2 << 20;
 	for (u32 i = 0; i < ARRAY_SIZE(puts); i++)
 		puts[i] = (struct pbft_mvcc_request){
 			PBFT_MVCC_PUT, .key = { keys[i], sprintf(keys[i], "k%u", i) }, .value = { bytes, 4096 },

@@ -100,22 +100,23 @@ static bool submit_expensive(struct user *u, op_fn *op)
 static void send_read(struct pbft_client *c, op_fn *op, u8 type, u32 garbled)
 {
 	static u8 bytes[sizeof(struct pbft_request) + sizeof(buffer)] __aligned(8);
-	const u32 len = encode(op, below(2) ? pbft_read_op_max(c) : 0);
+	const u32 len = encode(op, below(2) ? pbft_client_read_max(c) : 0);
 	struct pbft_request *m = (void *)bytes;
 	const u32 total = sizeof(*m) + len;
 
 	*m = (struct pbft_request){
-		.session = cpu_to_le64(c->session), .replier = PBFT_REPLIER_ALL,
+		.session = cpu_to_le64(c->session.number), .replier = PBFT_REPLIER_ALL,
 		.op_len = cpu_to_le32(len),
 	};
-	pbft_wire_header(&m->hdr, &c->wire, type, total, c->sender, 0, ++c->last_read);
+	pbft_wire_header(&m->hdr, &c->transport->port.wire, type, total, c->session.sender, 0,
+			 ++c->flow.last_read);
 	memcpy(m->op, buffer, len);
 	while (garbled--)
 		bytes[below(total)] = random();
 	/* A later generation would retire the key that all our messages use, and so end the fault. */
 	m->hdr.key_id = 0;
-	pbft_client_to_all(c, m, total);
-	pbft_transport_flush(c->transport);
+	pbft_channel_send(&c->channel, all_replicas(&c->accept), m, total, true);
+	pbft_port_flush(&c->transport->port);
 }
 
 static bool reads(struct user *u)
@@ -161,7 +162,7 @@ static bool malformed(struct user *u)
 	send_read(u->c, service->scan, below(2) ? PBFT_READ : below(PBFT_TYPE_MAX + 2),
 		  1 + below(4));
 	if (below(2)) {
-		submit(u, below(encode(service->scan, pbft_read_op_max(u->c))));
+		submit(u, below(encode(service->scan, pbft_client_read_max(u->c))));
 		return true;
 	}
 	memcpy(buffer, "\0pbft..\1", 8);
@@ -174,15 +175,15 @@ static bool malformed(struct user *u)
 
 /* ---- requests that differ between replicas -------------------------------- */
 
-void __real_pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now);
-void __wrap_pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now);
+void __real_pbft_flow_transmit(struct flow *f, struct slot *s, u64 now);
+void __wrap_pbft_flow_transmit(struct flow *f, struct slot *s, u64 now);
 
 static void transmit_spoiled(const struct user *u, struct slot *s, u64 now)
 {
-	struct pbft_client *c = u->c;
-	struct address *to = c->transport->replicas;
+	struct flow *f = &u->c->flow;
+	struct address *to = f->channel->port->replicas;
 	socklen_t len[PBFT_N_MAX];
-	const u32 n = c->n;
+	const u32 n = f->n;
 
 	/* A transmission to nobody computes the authenticator. */
 	for (u32 i = 0; i < n; i++) {
@@ -191,27 +192,27 @@ static void transmit_spoiled(const struct user *u, struct slot *s, u64 now)
 	}
 	s->to_all = true;
 	s->sealed = false;
-	__real_pbft_client_transmit(c, s, now);
+	__real_pbft_flow_transmit(f, s, now);
 	for (u32 i = 0; i < n; i++) {
 		s->msg.data[s->msg.len + i * PBFT_MAC_LEN] ^= u->wrong_macs >> i & 1;
 		to[i].len = u->omitted >> i & 1 ? 0 : len[i];
 	}
-	__real_pbft_client_transmit(c, s, now);
+	__real_pbft_flow_transmit(f, s, now);
 	for (u32 i = 0; i < n; i++)
 		to[i].len = len[i];
 	s->sealed = false;
 }
 
-void __wrap_pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
+void __wrap_pbft_flow_transmit(struct flow *f, struct slot *s, u64 now)
 {
 	const struct user *u = users;
 
-	while (u->c != c)
+	while (&u->c->flow != f)
 		u++;
 	if (!harmless && s->t == u->spoiled && now < u->repair_at)
 		transmit_spoiled(u, s, now);
 	else
-		__real_pbft_client_transmit(c, s, now);
+		__real_pbft_flow_transmit(f, s, now);
 }
 
 /* Behave for a few requests, as if to end a probation, and then send a spoiled one. */
@@ -224,8 +225,8 @@ static bool spoil(struct user *u, op_fn *op, u64 wrong_macs, u64 omitted)
 		return false;
 	}
 	u->correct = 0;
-	u->spoiled = u->c->next_t;
-	u->repair_at = now_ns() + 3 * u->c->cluster->cfg.t_base;
+	u->spoiled = u->c->flow.next_t;
+	u->repair_at = now_ns() + 3 * u->c->flow.cluster->cfg.t_base;
 	u->wrong_macs = wrong_macs;
 	u->omitted = omitted;
 	return submit(u, encode(op, 0));
@@ -233,7 +234,7 @@ static bool spoil(struct user *u, op_fn *op, u64 wrong_macs, u64 omitted)
 
 static u64 primary(const struct user *u)
 {
-	return BIT_ULL(u->c->view % u->c->n);
+	return BIT_ULL(u->c->accept.view % u->c->flow.n);
 }
 
 /* Return a random subset of @set that is not empty. */
@@ -250,12 +251,12 @@ static bool macs_primary(struct user *u)
 
 static bool macs_backups(struct user *u)
 {
-	return spoil(u, op_echo_small, ~some_of(all_replicas(u->c) & ~primary(u)), 0);
+	return spoil(u, op_echo_small, ~some_of(all_replicas(&u->c->accept) & ~primary(u)), 0);
 }
 
 static bool partial(struct user *u)
 {
-	return spoil(u, op_echo_large, 0, ~some_of(all_replicas(u->c) & ~BIT_ULL(below(u->c->n))));
+	return spoil(u, op_echo_large, 0, ~some_of(all_replicas(&u->c->accept) & ~BIT_ULL(below(u->c->flow.n))));
 }
 
 /* ---- the main loop -------------------------------------------------------- */
@@ -332,7 +333,7 @@ static void fill(u32 keys)
 {
 	submit(users, encode(op_put_large, 0));
 	while (running() && (keys || pbft_client_outstanding(users->c))) {
-		for (; keys && has_free_index(users->c); keys--)
+		for (; keys && has_free_index(&users->c->queue); keys--)
 			submit(users, encode(op_put_small, 0));
 		pbft_client_poll(users->c, 100 * NSEC_PER_MSEC);
 	}

@@ -5,47 +5,14 @@
  * epoch. If it gets one, all its clients switch to the new members and retransmit their outstanding
  * requests. They keep their sessions and request numbers, so nothing executes twice.
  */
-#include <errno.h>
+#include <stdlib.h>
 
 #include "client_priv.h"
 
-static bool grow_messages(struct pbft_client *c, u32 n)
-{
-	/*
-	 * Make room for @n MACs in each request. Include the free slots, because they still hold
-	 * completed requests that pbft_client_result() may resend.
-	 */
-	for (u32 i = 0; i < PBFT_CLIENT_WINDOW; i++) {
-		struct buf *msg = &c->slots[i].msg;
-
-		if (msg->data && !buf_reserve(msg, msg->len + n * PBFT_MAC_LEN))
-			return false;
-	}
-	return true;
-}
-
-static void move_slots(const struct pbft_client *c, struct slot *s, u32 count)
-{
-	for (; count--; s++) {
-		if (s->msg.data)
-			request_of(s)->hdr.epoch = cpu_to_le32(c->wire.epoch);
-		for (u32 i = 0; i < BODIES; i++)
-			s->body[i].used = false;
-		s->out_of_order = 0;
-	}
-}
-
 static void move_client(struct pbft_client *c, u64 now)
 {
-	const int rc = pbft_client_derive_keys(c, c->private_key);
+	const int rc = pbft_client_follow(c, c->channel.private_key);
 
-	move_slots(c, c->slots, PBFT_CLIENT_WINDOW);
-	move_slots(c, c->reads, c->reads_used);
-	c->view = 0;
-	c->read_quorum = 0;
-	c->slow_repliers = 0;
-	c->bulk.lossy = 0;
-	c->backoff = 0;
 	/*
 	 * Resend the requests only if we could derive keys for the new epoch. If not, move() fails
 	 * this client's operations later.
@@ -64,25 +31,28 @@ static bool move(struct pbft_transport *t, struct pbft_cluster *next, u64 now)
 {
 	struct pbft_client *c;
 
-	pbft_transport_flush(t);
+	pbft_port_flush(&t->port);
 	list_for_each_entry(c, &t->clients, entry)
-		if (pbft_client_reserve(c, next->n_replicas) || !grow_messages(c, next->n_replicas))
+		if (pbft_client_reserve(c, next->n_replicas))
 			return false;
-	if (pbft_transport_set_cluster(t, next))
+	if (pbft_port_follow(&t->port, next))
 		return false;
+	pbft_session_forget_reports(&t->sessions);
+	free(t->owners);
+	t->owners = NULL;
 	list_for_each_entry(c, &t->clients, entry)
 		move_client(c, now);
 	pbft_cluster_close(t->follow->cluster);
 	t->follow->cluster = next;
 	list_for_each_entry(c, &t->clients, entry)
 		if (c->left_behind)
-			pbft_client_end(c, c->left_behind);
+			pbft_queue_end(&c->queue, c->left_behind);
 	return true;
 }
 
 static bool receive_cert(struct pbft_transport *t, u64 now)
 {
-	struct pbft_cluster *next = pbft_cert_fetch_epoch(&t->follow->ask, t->cluster, now);
+	struct pbft_cluster *next = pbft_cert_fetch_epoch(&t->follow->ask, t->port.cluster, now);
 
 	if (next && move(t, next, now))
 		return true;
@@ -95,7 +65,7 @@ static bool any_client_waits(const struct pbft_transport *t)
 	const struct pbft_client *c;
 
 	list_for_each_entry(c, &t->clients, entry)
-		if (client_waits(c))
+		if (queue_waits(&c->queue))
 			return true;
 	return false;
 }
@@ -108,23 +78,24 @@ static bool any_client_waits(const struct pbft_transport *t)
 static u64 voters_to_query(struct pbft_transport *t, u64 now)
 {
 	const struct pbft_client *first = list_first_entry(&t->clients, struct pbft_client, entry);
-	const u32 n = t->cluster->n_replicas;
+	const u32 n = t->port.cluster->n_replicas;
 	u64 who = 0;
 
-	if (now - t->follow->since >= t->cluster->cfg.t_base)
+	if (now - t->follow->since >= t->port.cluster->cfg.t_base)
 		return U64_MAX;
 	for (u32 i = 0; i < DIV_ROUND_UP(n, 4); i++)
-		who |= BIT_ULL((first->id + t->follow->turn++) % n);
+		who |= BIT_ULL((first->channel.id + t->follow->turn++) % n);
 	return who;
 }
 
 void pbft_transport_track_epoch(struct pbft_transport *t, u64 now)
 {
-	const u64 t_base = t->cluster->cfg.t_base, least = max_t(u64, t_base / 16, 10 * NSEC_PER_MSEC);
+	const u64 t_base = t->port.cluster->cfg.t_base;
+	const u64 least = max_t(u64, t_base / 16, 10 * NSEC_PER_MSEC);
 	const bool waits = any_client_waits(t);
 	struct follow *f = t->follow;
 
-	if (!waits || !f->since) {
+	if (!waits || !f->since || t->calls.answered) {
 		pbft_cert_fetch_end(&f->ask);
 		f->since = waits ? now : 0;
 		f->ask_at = waits ? now + least : U64_MAX;
@@ -134,10 +105,12 @@ void pbft_transport_track_epoch(struct pbft_transport *t, u64 now)
 		f->ask_at = now;
 	}
 	if (now >= f->ask_at) {
-		pbft_cert_fetch_from(&f->ask, t->cluster, voters_to_query(t, now),
-				     pbft_cert_id(t->cluster, PBFT_CERT_EPOCH), now);
+		pbft_cert_fetch_from(&f->ask, t->port.cluster, voters_to_query(t, now),
+				     pbft_cert_id(t->port.cluster, PBFT_CERT_EPOCH), now);
 		f->ask_at = now + max(least, min((now - f->since) / 4, 8 * t_base));
 	}
+	t->calls.answered = false;
+	t->sessions.reached = f->ask.reached;
 	f->check_at = min(f->ask_at, pbft_cert_fetch_deadline(&f->ask, now));
 	t->check_at = min(t->check_at, f->check_at);
 }

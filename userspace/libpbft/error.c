@@ -5,6 +5,7 @@
 
 #include "client_priv.h"
 #include "lib/config/faults_text.h"
+#include "lib/config/resolve.h"
 #include "lib/crypto/algorithms.h"
 #include "lib/health/query.h"
 
@@ -44,43 +45,36 @@ const char *pbft_client_strerror(int err)
 
 u64 pbft_client_silent(const struct pbft_client *c)
 {
-	u64 now = now_ns(), silent = 0;
-	u32 i;
-
-	if (!c)
-		return 0;
-	for (i = 0; i < c->n; i++)
-		silent |= (u64)pbft_client_is_silent(c, i, now) << i;
-	return silent;
+	return c ? pbft_channel_silent(&c->channel, now_ns()) : 0;
 }
 
 bool pbft_client_ignored(const struct pbft_client *c)
 {
-	const u64 all = c ? pbft_all_voters(&c->voters) : 0;
+	const u64 all = c ? pbft_all_voters(&c->accept.voters) : 0;
 
-	return c && pbft_client_silent(c) == all && !c->transport->other_encrypt && c->transport->follow &&
-	       pbft_is_quorum(&c->voters, c->transport->follow->ask.reached & all);
+	return c && pbft_client_silent(c) == all && !c->transport->port.other_encrypt &&
+	       pbft_is_quorum(&c->accept.voters, c->transport->sessions.reached & all);
 }
 
 static void explain_timeout(const struct pbft_client *c, FILE *f)
 {
 	u64 silent = pbft_client_silent(c);
-	u32 heard = c->n - hweight64(silent);
+	u32 heard = c->channel.n - hweight64(silent);
 	char names[PBFT_REPLICAS_TEXT_LEN];
 
 	fputs("no answer in time", f);
-	if (pbft_is_quorum(&c->voters, pbft_all_voters(&c->voters) & ~silent)) {
-		fprintf(f, ", though %u of %u replicas are reachable", heard, c->n);
+	if (pbft_is_quorum(&c->accept.voters, pbft_all_voters(&c->accept.voters) & ~silent)) {
+		fprintf(f, ", though %u of %u replicas are reachable", heard, c->channel.n);
 	} else {
 		fputs(": no messages from ", f);
 		if (heard)
 			fputs(pbft_replicas_to_text(names, silent), f);
 		else
-			fprintf(f, "any of the %u replicas", c->n);
-		fprintf(f, "; %s", NEEDED(&c->voters));
+			fprintf(f, "any of the %u replicas", c->channel.n);
+		fprintf(f, "; %s", NEEDED(&c->accept.voters));
 	}
 	for_each_replica(id, silent) {
-		const struct pbft_node *node = &c->cluster->replicas[id];
+		const struct pbft_node *node = &c->channel.cluster->replicas[id];
 		const char *why = pbft_node_unresolved(node);
 
 		if (why) {
@@ -88,12 +82,12 @@ static void explain_timeout(const struct pbft_client *c, FILE *f)
 			break;
 		}
 	}
-	if (c->transport->other_encrypt & pbft_client_silent(c))
+	if (c->transport->port.other_encrypt & pbft_client_silent(c))
 		fprintf(f, "; this client has Encrypt = %s, unlike %s: all nodes must have the same setting",
-			c->cluster->encrypt ? "yes" : "no",
-			REPLICAS(c->transport->other_encrypt & pbft_client_silent(c)));
+			c->channel.cluster->encrypt ? "yes" : "no",
+			REPLICAS(c->transport->port.other_encrypt & pbft_client_silent(c)));
 	fputs("; the operation may still execute", f);
-	pbft_client_diagnose(c, f);
+	pbft_session_diagnose(&c->session, f, now_ns());
 	if (pbft_crypto_incomplete())
 		fprintf(f, "; %s", pbft_crypto_missing_text());
 }
@@ -102,13 +96,13 @@ const char *pbft_client_explain(struct pbft_client *c, int err)
 {
 	FILE *f;
 
-	if (c && err == -ESTALE && !pbft_transport_is_ours(c->transport))
+	if (c && err == -ESTALE && !port_is_ours(&c->transport->port))
 		return "this client belongs to the process that opened it before fork(), and no other client id is available for this process";
-	if (c && err == -ESTALE && c->transport->generation && !c->stale)
+	if (c && err == -ESTALE && c->transport->generation && !c->queue.stale)
 		return "the operation, watch or lock is from before fork(), and belongs to the parent process";
-	if (c && err == -ENOTUNIQ && c->differing) {
+	if (c && err == -ENOTUNIQ && c->flow.differing) {
 		snprintf(c->explained, sizeof(c->explained), "the operation has executed, but the results of %s differ: the service is not deterministic",
-			 REPLICAS(c->differing));
+			 REPLICAS(c->flow.differing));
 		return c->explained;
 	}
 	if (!c || err != -ETIMEDOUT)

@@ -4,7 +4,7 @@
  *
  * A transport belongs to the process that has opened it. Its copy in a child sends and receives
  * nothing. When the child first uses the copy, it gets its own socket and its own client ids
- * (subclient.c), and the operations from before fork() fail there with -ESTALE.
+ * (session/subclient.c), and the operations from before fork() fail there with -ESTALE.
  *
  * Nothing that is in progress passes to a child, even if the parent has exited, because a worker
  * cannot be told from a daemon, and would keep the locks of a dead parent.
@@ -14,58 +14,14 @@
  * Otherwise two would give the same request number to different operations. The transport counts
  * its uses twice for that: in private memory, and in a page that stays shared after fork().
  */
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
-
-#include "pack.h"
-
-static void *map_page(int flags)
-{
-	void *page = mmap(NULL, sizeof(long), PROT_READ | PROT_WRITE, flags | MAP_ANONYMOUS, -1, 0);
-
-	return page == MAP_FAILED ? NULL : page;
-}
-
-static void unmap_page(void *page)
-{
-	if (page)
-		munmap(page, sizeof(long));
-}
-
-static void note_process(struct fork_guard *g)
-{
-	g->pid = getpid();
-	if (g->unforked)
-		*g->unforked = true;
-}
-
-int pbft_fork_guard_init(struct fork_guard *g)
-{
-	g->shared_uses = map_page(MAP_SHARED);
-	g->unforked = map_page(MAP_PRIVATE);
-	if (g->unforked && madvise(g->unforked, sizeof(long), MADV_WIPEONFORK)) {
-		unmap_page(g->unforked);
-		g->unforked = NULL;
-	}
-	note_process(g);
-	return g->shared_uses ? 0 : -ENOMEM;
-}
-
-void pbft_fork_guard_free(struct fork_guard *g)
-{
-	unmap_page(g->shared_uses);
-	unmap_page(g->unforked);
-}
+#include "client_priv.h"
 
 bool pbft_transport_is_shareable(const struct pbft_transport *t)
 {
 	const struct pbft_client *c;
 
 	list_for_each_entry(c, &t->clients, entry)
-		if (!c->sub.enabled)
+		if (!c->session.sub.enabled)
 			return false;
 	return true;
 }
@@ -75,106 +31,51 @@ static bool is_idle(const struct pbft_transport *t)
 	const struct pbft_client *c;
 
 	list_for_each_entry(c, &t->clients, entry)
-		if (c->owed || c->tasks)
+		if (c->queue.owed || c->tasks)
 			return false;
-	return !t->calling;
+	return !t->calls.calling;
 }
 
 static bool claim(struct pbft_transport *t)
 {
-	struct fork_guard *g = &t->guard;
-
-	if (pbft_transport_is_forked(t)) {
-		g->lost = g->lost || pbft_transport_is_shareable(t) || !is_idle(t);
-		note_process(g);
-	}
-	if (!g->lost && __sync_bool_compare_and_swap(g->shared_uses, g->uses, g->uses + 1))
-		g->uses++;
-	else
-		g->lost = true;
-	return !g->lost;
-}
-
-static bool prepare_client(struct pbft_client *c)
-{
-	struct callback *orphans = reallocarray(c->orphans, c->owed + 1, sizeof(*orphans));
-
-	c->orphans = orphans ?: c->orphans;
-	return orphans;
+	if (port_is_forked(&t->port))
+		pbft_fork_guard_adopt(&t->port.guard, pbft_transport_is_shareable(t) || !is_idle(t));
+	return fork_guard_use(&t->port.guard);
 }
 
 static bool may_reopen(struct pbft_transport *t)
 {
 	struct pbft_client *c;
 
-	if (t->calling || !pbft_transport_is_shareable(t))
+	if (t->calls.calling || !pbft_transport_is_shareable(t))
 		return false;
 	list_for_each_entry(c, &t->clients, entry)
-		if (!prepare_client(c))
+		if (!pbft_queue_reserve_orphans(&c->queue))
 			return false;
 	return true;
 }
 
-/* We may have been called to submit an operation, so callbacks must wait for the next poll. */
-static void orphan_operations(struct pbft_client *c)
-{
-	c->orphaning = true;
-	pbft_client_end(c, -ESTALE);
-	c->orphaning = false;
-	client_activate(c);
-}
-
-void pbft_client_fail_orphans(struct pbft_client *c)
-{
-	while (c->n_orphans && !c->orphaning) {
-		struct callback oldest = c->orphans[0];
-
-		memmove(c->orphans, c->orphans + 1, --c->n_orphans * sizeof(oldest));
-		pbft_client_call_back(c, &oldest, -ESTALE, 0, NULL, 0);
-	}
-}
-
 static void reopen_client(struct pbft_client *c)
 {
-	orphan_operations(c);
-	for (u32 i = 0; c->cluster->encrypt && i < c->n; i++)
-		pbft_link_reseed(&c->peers[i].link);
-	c->oldest = c->next_t;
-	c->undecided = 0;
-	c->reading = 0;
-	c->reading_bulk = 0;
-	if (c->packer)
-		pbft_packer_reset(c);
-	c->left_behind = pbft_subclient_begin(c);
-	c->stale = c->left_behind;
-	if (!c->stale)
+	pbft_queue_orphan(&c->queue);
+	client_activate(c);
+	pbft_channel_reseed(&c->channel);
+	c->left_behind = pbft_subclient_begin(&c->session);
+	c->queue.stale = c->left_behind;
+	if (!c->left_behind)
 		pbft_client_new_session(c, now_ns());
 }
 
 static bool reopen(struct pbft_transport *t)
 {
-	struct fork_guard guard = { 0 };
 	struct pbft_client *c;
 
-	if (!may_reopen(t) || pbft_fork_guard_init(&guard) || pbft_transport_new_socket(t)) {
-		pbft_fork_guard_free(&guard);
+	if (!may_reopen(t) || pbft_port_reopen(&t->port))
 		return false;
-	}
-	/* This discards the datagrams that the parent had queued, because the old guard is lost. */
-	pbft_transport_flush(t);
-	pbft_fork_guard_free(&t->guard);
-	t->guard = guard;
 	t->generation++;
 	if (t->follow)
 		pbft_cert_fetch_end(&t->follow->ask);
-	/*
-	 * Closing our copy of the descriptor does not release the other process's locks on
-	 * sub-client ids, because they are open file description locks.
-	 */
-	if (t->locks >= 0)
-		close(t->locks);
-	t->locks = -1;
-	t->machine = 0;
+	pbft_subclient_leave_parent(&t->sessions);
 	list_for_each_entry(c, &t->clients, entry)
 		reopen_client(c);
 	return true;
@@ -183,4 +84,19 @@ static bool reopen(struct pbft_transport *t)
 bool pbft_transport_claim(struct pbft_transport *t)
 {
 	return claim(t) || reopen(t);
+}
+
+bool pbft_client_claim(struct pbft_client *c)
+{
+	return port_is_ours(&c->transport->port) || pbft_transport_claim(c->transport);
+}
+
+u32 pbft_client_generation(const struct pbft_client *c)
+{
+	return c->transport->generation;
+}
+
+void pbft_client_count_tasks(struct pbft_client *c, int change)
+{
+	c->tasks += change;
 }

@@ -25,7 +25,7 @@ bool sim_is_client(const struct sim *sim, u32 id)
 	return sim_client_index(id) < sim->client_count && sim->clients[sim_client_index(id)].id == id;
 }
 
-/* Like pbft_client_overdue_after(). In a scenario only the commands decide who gets a request. */
+/* Like pbft_flow_overdue_after(). In a scenario only the commands decide who gets a request. */
 static u64 overdue_after(const struct sim_client *c)
 {
 	const struct sim_plan *plan = &c->sim->plan;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The clients' retransmission timeout. With plan.adaptive_timers it follows the latency by the
- * rules of userspace/libpbft/timer.c, so a slow proposer lengthens it. Otherwise each request
+ * rules of userspace/libpbft/flow/estimate.c, so a slow proposer lengthens it. Otherwise each request
  * begins with half of the base timeout.
  */
 #include "../sim.h"

@@ -74,7 +74,7 @@ static void finish(void)
 static void transmit(void)
 {
 	pbft_client_poll(client, 0);
-	while (client->held) {
+	while (client->session.held) {
 		fake_serve(&fk);
 		pbft_client_poll(client, 0);
 	}
@@ -85,17 +85,17 @@ static struct operation write_op(void)
 	if (pbft_client_submit(client, "w", 1, 0, done, NULL))
 		abort();
 	transmit();
-	return (struct operation){ PBFT_REPLY, client->next_t - 1 - client->t_offset };
+	return (struct operation){ PBFT_REPLY, client->flow.next_t - 1 - client->flow.t_offset };
 }
 
 static struct operation read_op(const void *op, u32 len)
 {
 	/* Ask all replicas, as the client does now and then. */
-	client->read_quorum = 0;
+	client->flow.read_quorum = 0;
 	if (pbft_client_read(client, op, len, 0, done, NULL))
 		abort();
 	transmit();
-	return (struct operation){ PBFT_READ_REPLY, client->last_read };
+	return (struct operation){ PBFT_READ_REPLY, client->flow.last_read };
 }
 
 static struct operation mvcc_op(u8 opcode)
@@ -110,7 +110,7 @@ static u32 build(u8 *msg, u32 replica, struct operation op, struct answer a)
 
 	*m = (struct pbft_reply){
 		.client = cpu_to_le32(FAKE_CLIENT), .status = a.status, .flags = a.flags,
-		.same = cpu_to_le16(a.same), .session = cpu_to_le64(client->session),
+		.same = cpu_to_le16(a.same), .session = cpu_to_le64(client->session.number),
 		.t = cpu_to_le64(op.t), .result_len = cpu_to_le32(len), .full_len = cpu_to_le32(full),
 	};
 	pbft_result_digest(&m->result_digest, a.status, a.result, full);
@@ -523,7 +523,7 @@ static void test_interface(void)
 	memcpy(fk.cluster.replicas[1].public_key, fk.r[SUSPECT].public_key, sizeof(key));
 	pbft_genkey(key);
 	pbft_pubkey(fk.cluster.replicas[SUSPECT].public_key, key);
-	pbft_client_derive_keys(client, fk.client_private);
+	pbft_client_follow(client, fk.client_private);
 	ok(standing(1).wrong == 1 && !standing(SUSPECT).compared && standing(0).compared == 1,
 	   "the counts follow a replica to its new id");
 	finish();

@@ -84,10 +84,10 @@ static void start(u32 link_mbit, u32 link_queue, bool warm)
 	fk.is_lost = is_lost;
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
 		abort();
-	client->rng = seed;
+	client->channel.rng = seed;
 	if (warm)
 		submit(1);
-	while (outstanding || client->held)
+	while (outstanding || client->session.held)
 		step();
 }
 

@@ -167,7 +167,7 @@ static void test_loss(void)
 	do_read();
 	fk.r[0].lose_datagrams = 1;
 	fk.r[1].lose_datagrams = 1;
-	ok(do_read() == 'a' && !fk.executed && client->order_until < now_ns(),
+	ok(do_read() == 'a' && !fk.executed && client->flow.order_until < now_ns(),
 	   "a read that two replicas have not received is repeated, and not ordered");
 	set_reply(3, 'b', 10, 3);
 	fk.r[0].lose_datagrams = 1;
@@ -339,8 +339,8 @@ static void long_poll(struct op *op, u32 answering)
  */
 static bool still_waits(u32 slot)
 {
-	return client->reads[slot].state == SLOT_SENT &&
-	       client->reads[slot].resend_at > now_ns() + fk.cluster.cfg.t_base / 2;
+	return read_slot(&client->flow, slot)->state == SLOT_SENT &&
+	       read_slot(&client->flow, slot)->resend_at > now_ns() + fk.cluster.cfg.t_base / 2;
 }
 
 static void test_long_polls(void)
@@ -349,12 +349,12 @@ static void test_long_polls(void)
 
 	start(true);
 	do_read();
-	client->srtt = NSEC_PER_MSEC;
+	client->flow.srtt = NSEC_PER_MSEC;
 	fk.cluster.cfg.t_base = 1000 * WAIT_MAX;
 	fk.cluster.cfg.t_max = 100 * fk.cluster.cfg.t_base;
 	set_reply(0, 'b', 1000000, 0);
 	long_poll(&op[0], 0x1);
-	ok(!op[0].calls && still_waits(0) && !client->batch,
+	ok(!op[0].calls && still_waits(0) && !client->flow.batch,
 	   "one replica can neither end a long poll, nor hurry it, nor name the next batch");
 	set_reply(0, 'a', 10, 3);
 	long_poll(&op[1], 0x3);
@@ -362,9 +362,9 @@ static void test_long_polls(void)
 	   "f + 1 replies do not complete a long poll, but shorten its timeout");
 	set_reply(0, 'a', 8, 3);
 	long_poll(&op[2], 0x7);
-	ok(op[2].calls == 1 && client->batch == 10,
+	ok(op[2].calls == 1 && client->flow.batch == 10,
 	   "one lagging replica cannot lower the batch number that a long poll reports");
-	client->order_until = U64_MAX;
+	client->flow.order_until = U64_MAX;
 	long_poll(&op[3], 0xf);
 	ok(op[3].calls == 1 && !fk.executed, "a long poll is not ordered because other reads are");
 	finish();
@@ -381,10 +381,10 @@ static u64 frequent_read(char expected)
 
 	for (u32 i = 0; i < FAKE_N; i++)
 		fk.r[i].reads = 0;
-	client->last_read += 1000;
-	client->read_all_at = now_ns();
-	client->read_all_until = 0;
-	client->read_quorum = 0xb;
+	client->flow.last_read += 1000;
+	client->flow.read_all_at = now_ns();
+	client->flow.read_all_until = 0;
+	client->flow.read_quorum = 0xb;
 	if (do_read() != expected)
 		return 0;
 	for (u32 i = 0; i < FAKE_N; i++)
@@ -399,11 +399,11 @@ static void test_quorum_alone(void)
 	fk.cluster.cfg.t_max = 1000 * SEC;
 	fk.long_reads = true;
 	fk.r[2].way = FAKE_SILENT;
-	client->peers[2].avoid_until = U64_MAX;
-	ok(do_read() == 'a' && client->read_quorum == 0xb, "the client notes the quorum that answers");
+	client->flow.peers[2].avoid_until = U64_MAX;
+	ok(do_read() == 'a' && client->flow.read_quorum == 0xb, "the client notes the quorum that answers");
 	fk.r[2].way = 0;
-	client->peers[2].avoid_until = 0;
-	client->read_rtt = 100 * SEC;
+	client->flow.peers[2].avoid_until = 0;
+	client->flow.read_rtt = 100 * SEC;
 	ok(frequent_read('a') == 0xb && frequent_read('a') == 0xb && frequent_read('a') == 0xb &&
 	   frequent_read('a') == 0xb,
 	   "frequent reads go only to the last quorum, whichever replica is the replier");
@@ -412,8 +412,8 @@ static void test_quorum_alone(void)
 	ok(frequent_read('a') == 0xf,
 	   "the client asks the remaining replica if the quorum's replies disagree");
 	fk.r[1].way = FAKE_SILENT;
-	client->read_rtt = SEC / 1000;
-	ok(frequent_read('a') & 0x4 && !client->read_quorum,
+	client->flow.read_rtt = SEC / 1000;
+	ok(frequent_read('a') & 0x4 && !client->flow.read_quorum,
 	   "the client asks the remaining replica if a member of the quorum is slow");
 	finish();
 }

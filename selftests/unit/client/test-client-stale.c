@@ -417,7 +417,7 @@ static void refuse_late(u32 refusing, unsigned int way)
 		turn();
 	for (u32 i = 0; i < FAKE_N; i++)
 		fk.r[i].way = refusing >> i & 1 ? way : FAKE_SILENT;
-	while (!op.calls && client->replaced != refusing)
+	while (!op.calls && client->session.replaced != refusing)
 		turn();
 }
 
@@ -465,13 +465,20 @@ static void test_idle(void)
 	finish();
 }
 
+static bool moves(void)
+{
+	const struct activity act = pbft_client_activity(client);
+
+	return pbft_session_move(&client->session, &act, now_ns()) == SESSION_RENEWED;
+}
+
 /* In a new epoch the replicas know no leases, and would give the registered id to anybody. */
 static void test_move(void)
 {
 	start();
-	ok(pbft_subclient_move(client, now_ns()) && client->sub.index, "a client moves to a sub-client id");
-	client->begun = true;
-	ok(pbft_subclient_move(client, now_ns()) && client->sub.index,
+	ok(moves() && client->session.sub.index, "a client moves to a sub-client id");
+	client->session.begun = true;
+	ok(moves() && client->session.sub.index,
 	   "if it loses that, it does not take the registered id from its holder");
 	finish();
 }

@@ -41,7 +41,7 @@ struct datagram {
 	u8 data[PBFT_MTU_DEFAULT] __aligned(8);
 };
 
-struct outcome {
+struct totals {
 	u64 took, sent, longest_small;
 	u32 ordered, wrong, repeats, least_window;
 };
@@ -50,7 +50,7 @@ static struct fake fk;
 static struct pbft_client *client;
 static struct link path;
 static struct list_head to_link, to_client;
-static struct outcome out;
+static struct totals out;
 static u64 link_free_at, batch, small_sent_at;
 static u32 outstanding, lost_once;
 static u8 result[PIECE];
@@ -151,7 +151,7 @@ static void serve_read(u32 replica, const struct pbft_request *req)
 		return;
 	}
 	if (replica == FAULTY) {
-		repeated = le64_to_cpu(req->hdr.seq) <= highest_t && highest_t <= client->last_read;
+		repeated = le64_to_cpu(req->hdr.seq) <= highest_t && highest_t <= client->flow.last_read;
 		highest_t = repeated ? highest_t : le64_to_cpu(req->hdr.seq);
 	}
 	if (digest_len != full)
@@ -192,18 +192,18 @@ static void step(void)
 	fake_serve(&fk);
 	fake_now += STEP;
 	run_link();
-	out.least_window = min(out.least_window, client->bulk.bytes);
+	out.least_window = min(out.least_window, client->flow.bulk.bytes);
 }
 
 /* Read @bytes as the client of mvcc does, beside small reads if @small, and wait for all. */
 static void read_page(u32 bytes, bool small)
 {
 	for (const u64 end = fake_now + 120 * NSEC_PER_SEC; (bytes || outstanding) && fake_now < end; step()) {
-		const u32 piece = min_t(u32, client->bulk.bytes / 4, PIECE);
+		const u32 piece = min_t(u32, client->flow.bulk.bytes / 4, PIECE);
 		u32 len;
 
 		while ((len = min(bytes, piece)) &&
-		       client->reading_bulk < PBFT_BULK_READS && outstanding + len <= client->bulk.bytes &&
+		       client->flow.reading_bulk < PBFT_BULK_READS && outstanding + len <= client->flow.bulk.bytes &&
 		       !pbft_client_read_bulk(client, &len, 4, 0, piece_done, (void *)(uintptr_t)len)) {
 			outstanding += len;
 			bytes -= len;
@@ -215,7 +215,7 @@ static void read_page(u32 bytes, bool small)
 }
 
 /* Read @pages one after the other. Small reads run beside all but the first. */
-static struct outcome transfer(struct link link, u32 pages, u32 bytes)
+static struct totals transfer(struct link link, u32 pages, u32 bytes)
 {
 	struct datagram *d;
 	u64 began;
@@ -226,14 +226,14 @@ static struct outcome transfer(struct link link, u32 pages, u32 bytes)
 	fk.cluster.cfg.t_max = 60 * NSEC_PER_SEC;
 	fk.serve_read = serve_read;
 	path = link;
-	out = (struct outcome){ .least_window = U32_MAX };
+	out = (struct totals){ .least_window = U32_MAX };
 	outstanding = 0;
 	small_sent_at = 0;
 	batch = 0;
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
 		abort();
 	/* This stands for the system's limit on socket buffers, which the model's link never fills. */
-	client->bulk.most = PBFT_BULK_READS * PBFT_OP_MAX;
+	client->flow.bulk.most = PBFT_BULK_READS * PBFT_OP_MAX;
 	/* With a read waiting, the client repeats its HELLO until the first copy has had its round trip. */
 	outstanding = 8;
 	pbft_client_read(client, &(u32){ 8 }, 4, 0, piece_done, (void *)8);
@@ -258,7 +258,7 @@ static struct outcome transfer(struct link link, u32 pages, u32 bytes)
 	return out;
 }
 
-static bool is_clean(struct outcome o)
+static bool is_clean(struct totals o)
 {
 	return !o.wrong && !o.ordered;
 }
@@ -267,7 +267,7 @@ static void test_links(void)
 {
 	const struct link far = { .round_trip = 20 * MS, .mbit = 400, .queue = 4 * MB };
 	struct link link = far;
-	struct outcome o = transfer(far, 1, 16 * MB);
+	struct totals o = transfer(far, 1, 16 * MB);
 
 	ok(is_clean(o) && !o.repeats && o.took < 2 * 320 * MS,
 	   "16 MB at 20 ms take less than twice the link's time, and nothing is repeated");
@@ -297,7 +297,7 @@ static void test_distances(void)
 
 	for (u32 i = 0; i < ARRAY_SIZE(round_trips); i++) {
 		const struct link link = { .round_trip = round_trips[i] * MS, .mbit = 1000, .queue = 4 * MB };
-		const struct outcome o = transfer(link, 1, 8 * MB);
+		const struct totals o = transfer(link, 1, 8 * MB);
 
 		/* The window needs four round trips to open, and three of its largest size are 8 MB. */
 		ok(is_clean(o) && !o.repeats && o.least_window >= 3 * PBFT_OP_MAX &&
@@ -313,7 +313,7 @@ static void test_faulty(void)
 	const u64 healthy = transfer(link, 60, MB / 4).took;
 
 	for (link.fault = SILENT; link.fault < FAULTS; link.fault++) {
-		const struct outcome o = transfer(link, 60, MB / 4);
+		const struct totals o = transfer(link, 60, MB / 4);
 
 		ok(is_clean(o) && o.took < healthy + healthy / 10 + NSEC_PER_SEC / 2,
 		   "a replica that %s changes nothing, and soon stops costing time", fault_names[link.fault]);

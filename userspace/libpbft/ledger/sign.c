@@ -5,7 +5,7 @@
 
 #include "lib/certificate/fetch.h"
 #include "lib/membership/members.h"
-#include "libpbft/client_priv.h"
+#include "libpbft/client.h"
 #include "priv.h"
 
 #define FIRST_PATIENCE	NSEC_PER_SEC
@@ -25,7 +25,7 @@ static int fetch_piece(struct ledger *l, u32 number)
 		return pbft_invalid(l->why, "the chain of the cluster's rosters is too long");
 	return buf_add(&l->rosters, l->fields.p, l->fields.left) ?:
 	       !memmem(l->fields.p, l->fields.left, line,
-		       sprintf(line, "\nepoch %u\n", l->client->cluster->cfg.epoch));
+		       sprintf(line, "\nepoch %u\n", pbft_client_cluster(l->client)->cfg.epoch));
 }
 
 int ledger_fetch_chain_for(struct ledger *l, const struct pbft_trust *trust)
@@ -41,9 +41,9 @@ int ledger_fetch_chain_for(struct ledger *l, const struct pbft_trust *trust)
 
 int ledger_fetch_chain(struct ledger *l)
 {
-	if (pbft_chain_has_epoch(&l->chain, l->client->cluster->cfg.epoch))
+	if (pbft_chain_has_epoch(&l->chain, pbft_client_cluster(l->client)->cfg.epoch))
 		return 0;
-	return ledger_fetch_chain_for(l, &(struct pbft_trust){ .file = l->client->cluster });
+	return ledger_fetch_chain_for(l, &(struct pbft_trust){ .file = pbft_client_cluster(l->client) });
 }
 
 /* ---- signatures ------------------------------------------------------------------------ */
@@ -165,7 +165,7 @@ int ledger_sign(struct ledger *l, const struct pbft_statement *s, u64 patience)
 {
 	buf_clear(&l->note);
 	return ledger_fetch_chain(l) ?:
-	       pbft_statement_collect(&l->note, s, &l->chain, l->client->cluster, patience, l->why);
+	       pbft_statement_collect(&l->note, s, &l->chain, pbft_client_cluster(l->client), patience, l->why);
 }
 
 int ledger_prove(struct ledger *l, int (*order)(struct ledger *l, struct pbft_statement *s))

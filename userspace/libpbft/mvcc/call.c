@@ -338,7 +338,7 @@ int pbft_mvcc_call(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 
 {
 	struct outcome o = { 0 };
 	struct mvcc_call *c;
-	int err = m && (m->polling || m->client->transport->calling) ? -EBUSY :
+	int err = m && (m->polling || pbft_client_in_callback(m->client)) ? -EBUSY :
 		  mvcc_call_start(&c, m, rq, timeout, keep_outcome, &o);
 
 	while (!err && !o.done) {

@@ -79,7 +79,7 @@ static void poll_events(struct mvcc_poller *f)
 	mvcc_put(&w, flags_to_send(f), 1);
 	mvcc_put_pos(&w, f->at);
 	mvcc_put(&w, rest ? f->at.rev : f->through, 8);
-	mvcc_put(&w, rest ? 0 : f->task.m->client->batch, 8);
+	mvcc_put(&w, rest ? 0 : pbft_client_last_batch(f->task.m->client), 8);
 	mvcc_put_range(&w, f->span.range.key, f->span.range.end);
 	mvcc_put(&w, ws->witness, 8);
 	mvcc_put(&w, ws->fingerprint, 8);
@@ -218,7 +218,7 @@ static void update_pause(const struct mvcc_poller *f, bool more, bool renewed)
 {
 	struct mvcc_watches *ws = f->task.m->watches;
 	const bool idle = !f->n_events && !more && !renewed && !(f->flags & MVCC_NO_WAIT) &&
-			  now_ns() - f->sent_at < f->task.m->client->cluster->cfg.t_base / 4;
+			  now_ns() - f->sent_at < pbft_client_cluster(f->task.m->client)->cfg.t_base / 4;
 
 	ws->pause = idle ? min(max(2 * ws->pause, PAUSE_MIN), PAUSE_MAX) : 0;
 	if (!more && f->at.rev <= f->through && f->replies == 1)

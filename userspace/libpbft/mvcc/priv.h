@@ -11,7 +11,7 @@
 
 #include "lib/membership/members.h"
 #include "lib/ops/mvcc.h"
-#include "libpbft/client_priv.h"
+#include "libpbft/client.h"
 
 /*
  * How an operation is sent. Each mode has its own queue and its own limit on operations in flight.

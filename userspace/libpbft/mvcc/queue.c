@@ -25,7 +25,7 @@
 /* The client's window of bytes limits MVCC_BULK too. */
 static const u32 in_flight_max[MVCC_MODES] = {
 	[MVCC_RENEWAL] = 24, [MVCC_ORDERED] = 48, [MVCC_READ] = SMALL_READS,
-	[MVCC_BULK] = PBFT_BULK_READS, [MVCC_POLL] = MVCC_POLLS,
+	[MVCC_BULK] = PBFT_CLIENT_BULK_READS, [MVCC_POLL] = MVCC_POLLS,
 };
 
 struct op {
@@ -52,28 +52,29 @@ struct flight {
 	struct list_head ops;
 };
 
-/* In a child of fork() that has got its own session, all present tasks are the parent's. */
-static void notice_fork(struct pbft_mvcc *m)
+/*
+ * In a child of fork() that has got its own session, all present tasks are the parent's. Return
+ * false in one that has none: inside a callback, or with a key that cannot be shared.
+ */
+static bool notice_fork(struct pbft_mvcc *m)
 {
-	struct pbft_transport *transport = m->client->transport;
 	struct op *op, *next;
+	const bool ours = pbft_client_claim(m->client);
+	const u32 generation = pbft_client_generation(m->client);
 
-	if (!pbft_transport_is_ours(transport))
-		pbft_transport_claim(transport);
-	if (m->generation == transport->generation)
-		return;
-	m->generation = transport->generation;
+	if (m->generation == generation)
+		return ours;
+	m->generation = generation;
 	for (u32 way = 0; way < MVCC_MODES; way++)
 		list_for_each_entry_safe(op, next, &m->queue[way], node)
 			list_move_tail(&op->node, &m->inherited);
 	mvcc_disown_watches(m);
+	return ours;
 }
 
 bool mvcc_task_is_inherited(const struct mvcc_task *t)
 {
-	notice_fork(t->m);
-	/* Inside a callback, or with a key that cannot be shared, a child has no session of its own. */
-	return t->generation != t->m->generation || !pbft_transport_is_ours(t->m->client->transport);
+	return !notice_fork(t->m) || t->generation != t->m->generation;
 }
 
 static struct list_head *queue_of(const struct mvcc_task *t, enum mvcc_mode way)
@@ -106,7 +107,7 @@ void mvcc_task_start(struct mvcc_task *t, struct pbft_mvcc *m,
 	*t = (struct mvcc_task){ .m = m, .generation = m->generation, .at = U64_MAX, .timer = timer };
 	INIT_LIST_HEAD(&t->ops);
 	list_add_tail(&t->node, &m->tasks);
-	m->client->tasks += is_work(t);
+	pbft_client_count_tasks(m->client, is_work(t));
 }
 
 void mvcc_task_set_timer(struct mvcc_task *t, u64 at)
@@ -134,7 +135,7 @@ void mvcc_task_end(struct mvcc_task *t)
 	mvcc_task_cancel(t);
 	list_del(&t->node);
 	if (is_work(t))
-		t->m->client->tasks--;
+		pbft_client_count_tasks(t->m->client, -1);
 }
 
 /*
@@ -303,10 +304,11 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct p
  */
 static size_t pack_limit(const struct pbft_client *c, enum mvcc_mode way)
 {
-	if (way == MVCC_READ && c->cluster->cfg.read_only)
-		return pbft_cluster_msg_max(c->cluster) - sizeof(struct pbft_request) -
-		       PBFT_MAC_LEN;
-	return max_t(size_t, min_t(size_t, c->cluster->cfg.inline_max, PACKED_MAX), 1024);
+	const struct pbft_config *cfg = &pbft_client_cluster(c)->cfg;
+
+	if (way == MVCC_READ && cfg->read_only)
+		return pbft_client_read_max(c);
+	return max_t(size_t, min_t(size_t, cfg->inline_max, PACKED_MAX), 1024);
 }
 
 /* Return the number of comparisons and requests in @op, which is the request of a call. */
@@ -425,7 +427,7 @@ static bool can_send(const struct pbft_mvcc *m, enum mvcc_mode way)
 	if (way == MVCC_ORDERED && m->in_flight[way] >= ORDERED_FEW)
 		return m->bytes[way] <= (ORDERED_FEW - 1) * PBFT_OP_MAX && is_full(m);
 	return way != MVCC_BULK || !m->bytes[way] ||
-	       m->bytes[way] + next_bulk_bytes(m) <= m->client->bulk.bytes;
+	       m->bytes[way] + next_bulk_bytes(m) <= pbft_client_bulk_window(m->client);
 }
 
 /*
@@ -491,8 +493,8 @@ static void send_next(struct pbft_mvcc *m, enum mvcc_mode way)
 
 static u64 own_deadline(const struct pbft_mvcc *m)
 {
-	if (m->reverted != m->client->stats.reverted ||
-	    m->generation != m->client->transport->generation || !list_empty(&m->inherited))
+	if (m->reverted != pbft_client_reversions(m->client) ||
+	    m->generation != pbft_client_generation(m->client) || !list_empty(&m->inherited))
 		return 0;
 	for (u32 way = 0; way < MVCC_MODES; way++)
 		if (can_send(m, way))
@@ -512,8 +514,8 @@ u64 pbft_mvcc_deadline(const struct pbft_mvcc *m)
 static void run(struct pbft_mvcc *m)
 {
 	notice_fork(m);
-	if (m->reverted != m->client->stats.reverted) {
-		m->reverted = m->client->stats.reverted;
+	if (m->reverted != pbft_client_reversions(m->client)) {
+		m->reverted = pbft_client_reversions(m->client);
 		mvcc_forget_history(m);
 	}
 	run_timers(m, now_ns());
@@ -533,7 +535,7 @@ int pbft_mvcc_poll(struct pbft_mvcc *m, u64 wait)
 
 	if (!m)
 		return -EINVAL;
-	if (m->polling || m->client->transport->calling)
+	if (m->polling || pbft_client_in_callback(m->client))
 		return 0;
 	until = wait < U64_MAX - now ? now + wait : U64_MAX;
 	m->polling = true;
@@ -567,7 +569,7 @@ int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client)
 	if (!m)
 		return -ENOMEM;
 	*m = (struct pbft_mvcc){ .client = client, .memory_limit = SIZE_MAX, .timer_at = U64_MAX };
-	m->reverted = client->stats.reverted;
+	m->reverted = pbft_client_reversions(client);
 	for (u32 way = 0; way < MVCC_MODES; way++)
 		INIT_LIST_HEAD(&m->queue[way]);
 	INIT_LIST_HEAD(&m->sent);

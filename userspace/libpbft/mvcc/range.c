@@ -220,7 +220,7 @@ static bool may_split(const struct mvcc_call *c, const struct mvcc_pages *p)
 {
 	const struct pbft_mvcc *m = c->task.m;
 
-	return p->rq->end.len && !selects(p) && m->client->cluster->cfg.read_only &&
+	return p->rq->end.len && !selects(p) && pbft_client_cluster(m->client)->cfg.read_only &&
 	       now_ns() >= m->unsplit_until;
 }
 

@@ -94,8 +94,8 @@ static int request_piece(struct mvcc_fetch *f, struct mvcc_task *t)
 	f->spare = f->spare ? p->next : NULL;
 	*p = (struct mvcc_piece){ .fetch = f, .index = f->next, .offset = f->offset };
 	mvcc_put(&w, p->offset, 8);
-	p->len = take_values(f, &w, min_t(u32, (pbft_read_op_max(c) - 10) / 12, MVCC_VALUES_MAX),
-			     min_t(u32, c->bulk.bytes / READS_PER_WINDOW, MVCC_PIECE));
+	p->len = take_values(f, &w, min_t(u32, (pbft_client_read_max(c) - 10) / 12, MVCC_VALUES_MAX),
+			     min_t(u32, pbft_client_bulk_window(c) / READS_PER_WINDOW, MVCC_PIECE));
 	mvcc_patch(&w, 4, p->len, 4);
 	err = mvcc_send(t, MVCC_BULK, MVCC_OP_VALUES, &w, piece_arrived, p);
 	if (err) {

@@ -53,7 +53,7 @@ bool mvcc_watch_notify(struct pbft_mvcc_watch *w, int err, const struct pbft_mvc
 	 * Whichever error a lost history causes first, the program must list again. If it resumes
 	 * instead, it must do so from the beginning, because our revisions may be of a lost history.
 	 */
-	if (err && w->cursor.next && (w->interrupted || m->reverted != m->client->stats.reverted)) {
+	if (err && w->cursor.next && (w->interrupted || m->reverted != pbft_client_reversions(m->client))) {
 		err = PBFT_MVCC_COMPACTED;
 		compacted = (struct pbft_mvcc_update){ .revision = u->revision, .compacted = 1 };
 		u = &compacted;

@@ -76,7 +76,7 @@ static u64 first_incomplete(struct mvcc_poller *f, struct pbft_mvcc_watch *w)
 {
 	const bool with_prev = w->cursor.flags & PBFT_MVCC_PREV_KV;
 	/* Each portion waits for its last repetition, so on a fast link it takes two windows. */
-	const size_t portion = max(MVCC_PORTION, 2 * f->task.m->client->bulk.bytes);
+	const size_t portion = max(MVCC_PORTION, 2 * pbft_client_bulk_window(f->task.m->client));
 	u64 first = f->at.rev, revision = 0;
 	size_t bytes = 0;
 

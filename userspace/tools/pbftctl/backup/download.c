@@ -11,7 +11,7 @@
 
 #include "database.h"
 #include "lib/certificate/fetch.h"
-#include "libpbft/client_priv.h"
+#include "libpbft/client.h"
 #include "libpbft/ledger/priv.h"
 #include "snapshot/stream.h"
 
@@ -58,7 +58,7 @@ static int order(struct download *d, u64 *batch)
 static int reach_checkpoint(struct download *d)
 {
 	int rc = order(d, &d->since);
-	const u64 k = d->l.client->cluster->cfg.k;
+	const u64 k = pbft_client_cluster(d->l.client)->cfg.k;
 
 	for (u64 batch = d->since; !rc && batch < DIV_ROUND_UP(d->since, k) * k;)
 		rc = order(d, &batch);
@@ -89,11 +89,11 @@ static int request(struct download *d, const struct pbft_node *voter)
 	struct pollfd p = { .fd = d->stream.file.fd, .events = POLLOUT };
 	u8 secret[32];
 	int rc = p.fd < 0 ? -EHOSTUNREACH :
-		 pbft_shared_secret(secret, d->l.client->private_key, voter->public_key);
+		 pbft_client_secret(d->l.client, voter, secret);
 
 	if (rc)
 		return rc;
-	memcpy(rq.public_key, d->l.client->public_key, sizeof(rq.public_key));
+	memcpy(rq.public_key, pbft_client_public_key(d->l.client), sizeof(rq.public_key));
 	rq.mac = pbft_save_request_mac(&rq, secret);
 	rc = poll(&p, 1, FIRST_PATIENCE / NSEC_PER_MSEC) <= 0 ? -EHOSTUNREACH :
 	     pbft_write_all(p.fd, &rq, sizeof(rq)) ?: pbft_stream_begin_receiving(&d->stream, secret);
@@ -151,13 +151,13 @@ static int try_all(struct download *d)
 {
 	int rc = reach_checkpoint(d) ?: NEXT_VOTER;
 
-	for (u32 id = d->l.client->cluster->n_replicas; rc == NEXT_VOTER && id--;) {
+	for (u32 id = pbft_client_cluster(d->l.client)->n_replicas; rc == NEXT_VOTER && id--;) {
 		char endpoint[PBFT_ENDPOINT_TEXT_LEN];
 
-		if (id >= d->l.client->cluster->n_replicas)
+		if (id >= pbft_client_cluster(d->l.client)->n_replicas)
 			continue;
-		pbft_node_endpoint(endpoint, &d->l.client->cluster->replicas[id]);
-		rc = try_voter(d, &d->l.client->cluster->replicas[id]);
+		pbft_node_endpoint(endpoint, &pbft_client_cluster(d->l.client)->replicas[id]);
+		rc = try_voter(d, &pbft_client_cluster(d->l.client)->replicas[id]);
 		if (rc == NEXT_VOTER)
 			report_error("warning: no snapshot from replica %u (%s): %s", id, endpoint, d->err);
 	}

@@ -8,8 +8,7 @@
 #include <unistd.h>
 
 #include "doctor.h"
-#include "libpbft/audit.h"
-#include "libpbft/client_priv.h"
+#include "libpbft/client.h"
 #include "tools/pbftctl/common/daemons.h"
 
 #define PAGES		16
