@@ -9,6 +9,9 @@
 _Static_assert(PBFT_FIRST_CLIENT_ID == PBFT_CLIENT_ID_MIN && PBFT_LAST_CLIENT_ID == PBFT_CLIENT_ID_MAX,
 	       "the public range of client ids must match the core's");
 
+/* A caller that asks once a second has reports that are younger than this. */
+#define SHARE_REPORT_AGE	(3 * NSEC_PER_SEC)
+
 static void connect_layers(struct pbft_client *c, struct pbft_transport *t)
 {
 	c->audit.accept = &c->accept;
@@ -144,6 +147,17 @@ u64 pbft_client_store_limit(struct pbft_client *c)
 	return limit;
 }
 
+bool pbft_client_waits_for_share(struct pbft_client *c)
+{
+	const u64 now = now_ns();
+
+	if (!c || c->queue.stale || !pbft_transport_claim(c->transport))
+		return false;
+	pbft_session_ask_reports(&c->session, now, now);
+	pbft_port_flush(&c->transport->port);
+	return pbft_session_is_held_back(&c->session, now - min(now, SHARE_REPORT_AGE));
+}
+
 const struct pbft_cluster *pbft_client_cluster(const struct pbft_client *c)
 {
 	return c->channel.cluster;
@@ -161,7 +175,9 @@ int pbft_client_secret(const struct pbft_client *c, const struct pbft_node *peer
 
 u32 pbft_client_read_max(const struct pbft_client *c)
 {
-	return read_op_max(c->channel.cluster);
+	if (!c)
+		return 0;
+	return c->accept.read_only ? read_op_max(c->channel.cluster) : PBFT_OP_MAX;
 }
 
 u32 pbft_client_bulk_window(const struct pbft_client *c)

@@ -24,8 +24,6 @@ int pbft_client_secret(const struct pbft_client *c, const struct pbft_node *peer
 
 /* ---- reads ----------------------------------------------------------------------------- */
 
-/* Return the size of the longest operation that can be an unordered read. */
-u32 pbft_client_read_max(const struct pbft_client *c);
 /*
  * Send a packed READ that the caller has encoded, and whose result it will split. It cannot be
  * ordered, because its operations have no place in the window. So where pbft_client_read() would

@@ -43,6 +43,19 @@ void pbft_share_committed(struct pbft_client_key *key, u64 seq, u32 requests)
 	key->share_round = s->round + 1;
 }
 
+/* The role's requests must have executed lately, or else something other than the share holds them. */
+bool pbft_share_holds_back(const struct pbft_core *c, u32 client, u64 now)
+{
+	const struct pbft_client *owner = pbft_client_or_owner(c, client), *cl;
+
+	if (!owner || !owner->key->share || now >= owner->key->share->rests_until + c->cfg.t_base)
+		return false;
+	list_for_each_entry(cl, &owner->key->users, user_node)
+		if (!list_empty(&cl->wait_node))
+			return true;
+	return false;
+}
+
 /* ---- the proposer --------------------------------------------------------- */
 
 bool pbft_share_has_room(const struct pbft_core *c, const struct pbft_share *s)

@@ -138,6 +138,13 @@ uint64_t pbft_client_silent(const struct pbft_client *client);
 bool pbft_client_ignored(const struct pbft_client *client);
 /* Return the store's limit in bytes as a quorum last reported it, or 0, and ask for it again. */
 uint64_t pbft_client_store_limit(struct pbft_client *client);
+/*
+ * Have f + 1 replicas lately reported that a request of this key waits, because its role has used up
+ * its share? This also asks them again, so call it about once a second while operations are slow.
+ */
+bool pbft_client_waits_for_share(struct pbft_client *client);
+/* Return the size of the longest operation that pbft_client_read() does not order for its size. */
+uint32_t pbft_client_read_max(const struct pbft_client *client);
 
 /*
  * A completion callback may submit operations and open and close clients. It must not block:

@@ -286,6 +286,21 @@ typedef int (*pbft_mvcc_admit_fn)(void *arg, size_t bytes, bool complete);
 int pbft_mvcc_submit_paced(struct pbft_mvcc *mvcc, const struct pbft_mvcc_request *request,
 			   uint64_t timeout, pbft_mvcc_admit_fn admit, pbft_mvcc_done_fn done,
 			   void *arg);
+
+/* A request whose callback has not run yet. */
+struct pbft_mvcc_pending;
+
+/* Like pbft_mvcc_submit_paced(), and set *@pending, which is valid until the callback runs. */
+int pbft_mvcc_start(struct pbft_mvcc_pending **pending, struct pbft_mvcc *mvcc,
+		    const struct pbft_mvcc_request *request, uint64_t timeout,
+		    pbft_mvcc_admit_fn admit, pbft_mvcc_done_fn done, void *arg);
+/*
+ * Drop what has not been sent of the request, and let the next pbft_mvcc_poll() end it with
+ * -ECANCELED. It may have executed all the same.
+ */
+void pbft_mvcc_cancel(struct pbft_mvcc_pending *pending);
+/* Return the memory that the request takes, without its response. */
+size_t pbft_mvcc_pending_bytes(const struct pbft_mvcc_pending *pending);
 /* Make the next pbft_mvcc_poll() ask again for each response that waits. */
 void pbft_mvcc_readmit(struct pbft_mvcc *mvcc);
 

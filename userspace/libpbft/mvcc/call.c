@@ -7,7 +7,6 @@
 
 #define PAGED_LIMIT	(32 << 20)
 #define DIRECT_MAX	(PBFT_OP_MAX - 2)	/* a longer request is uploaded in pieces */
-#define UPLOAD_WINDOW	3			/* maximum number of in-flight pieces per upload */
 /* Counting a million keys takes 62 attempts. Many more mean a wait for another large deletion. */
 #define QUICK_RETRIES	128
 #define RETRY_PAUSE	(50 * NSEC_PER_MSEC)
@@ -120,7 +119,11 @@ static void committed(struct mvcc_task *t, void *arg, int err, struct mvcc_reade
 		mvcc_call_finish(to_call(t), -ENOMEM);
 }
 
-static void piece_stored(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r);
+static void piece_stored(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+{
+	if (err)
+		executed(t, NULL, err, r);
+}
 
 /*
  * Upload the next piece of a large request. After the last piece also send MVCC_OP_COMMIT, which
@@ -146,17 +149,18 @@ static int send_piece(struct mvcc_call *c)
 	       c->uploaded == c->encoded.w.len ? commit(c) : 0;
 }
 
-static void piece_stored(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+/* An upload has only one piece in the queue, so that it takes turns with other writes. */
+void mvcc_call_continue_upload(struct mvcc_call *c)
 {
-	err = err ?: send_piece(to_call(t));
+	const int err = send_piece(c);
+
 	if (err)
-		executed(t, NULL, err, r);
+		mvcc_call_finish(c, err);
 }
 
 static void upload(struct mvcc_call *c)
 {
 	struct pbft_mvcc *m = c->task.m;
-	int err = 0;
 
 	for (u32 slot = 0; c->slot < 0 && slot < MVCC_UPLOADS; slot++) {
 		if (!m->uploading[slot]) {
@@ -169,10 +173,7 @@ static void upload(struct mvcc_call *c)
 		return;
 	}
 	c->uploaded = 0;
-	for (u32 i = 0; !err && i < UPLOAD_WINDOW; i++)
-		err = send_piece(c);
-	if (err)
-		mvcc_call_finish(c, err);
+	mvcc_call_continue_upload(c);
 }
 
 static int send_directly(struct mvcc_call *c)
@@ -239,13 +240,14 @@ void pbft_mvcc_readmit(struct pbft_mvcc *m)
 	}
 }
 
-/* Fail the call if it has timed out or the client is closing. Otherwise its wait has ended. */
+/* Fail the call if it has timed out or is canceled. Otherwise its wait has ended. */
 static void call_timer(struct mvcc_task *t, u64 now)
 {
 	struct mvcc_call *c = to_call(t);
+	const bool canceled = c->canceled || t->m->closing;
 
-	if (t->m->closing || (c->expires && now >= c->expires)) {
-		mvcc_call_finish(c, t->m->closing ? -ECANCELED : -ETIMEDOUT);
+	if (canceled || (c->expires && now >= c->expires)) {
+		mvcc_call_finish(c, canceled ? -ECANCELED : -ETIMEDOUT);
 		return;
 	}
 	mvcc_task_set_timer(t, c->expires ?: U64_MAX);
@@ -303,15 +305,45 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 	return 0;
 }
 
-int pbft_mvcc_submit_paced(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 timeout,
-			   pbft_mvcc_admit_fn admit, pbft_mvcc_done_fn done, void *arg)
+/* A struct pbft_mvcc_pending is a struct mvcc_call under its public name. */
+int pbft_mvcc_start(struct pbft_mvcc_pending **pending, struct pbft_mvcc *m,
+		    const struct pbft_mvcc_request *rq, u64 timeout, pbft_mvcc_admit_fn admit,
+		    pbft_mvcc_done_fn done, void *arg)
 {
 	struct mvcc_call *c;
 	const int err = mvcc_call_start(&c, m, rq, timeout, done, arg);
 
-	if (!err)
-		c->admit = admit;
-	return err;
+	if (err)
+		return err;
+	c->admit = admit;
+	if (pending)
+		*pending = (struct pbft_mvcc_pending *)c;
+	return 0;
+}
+
+void pbft_mvcc_cancel(struct pbft_mvcc_pending *pending)
+{
+	struct mvcc_call *c = (struct mvcc_call *)pending;
+
+	if (!c)
+		return;
+	c->canceled = true;
+	mvcc_task_cancel(&c->task);
+	mvcc_task_set_timer(&c->task, 0);
+}
+
+/* The encoded request is there a second time, in the queue or in the client's window. */
+size_t pbft_mvcc_pending_bytes(const struct pbft_mvcc_pending *pending)
+{
+	const struct mvcc_call *c = (const struct mvcc_call *)pending;
+
+	return c ? sizeof(*c) + c->request_arena.total + c->encoded.w.cap + c->encoded.w.len : 0;
+}
+
+int pbft_mvcc_submit_paced(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 timeout,
+			   pbft_mvcc_admit_fn admit, pbft_mvcc_done_fn done, void *arg)
+{
+	return pbft_mvcc_start(NULL, m, rq, timeout, admit, done, arg);
 }
 
 int pbft_mvcc_submit(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 timeout,

@@ -262,6 +262,7 @@ struct mvcc_call {
 	size_t omitted;			/* bytes of the values that the pages have left out */
 	u32 refusals;			/* how often the request has been answered BUSY */
 	u64 expires;			/* when the call times out; 0: never */
+	bool canceled;
 	pbft_mvcc_done_fn done;
 	void *arg;
 
@@ -293,8 +294,10 @@ static inline struct mvcc_call *to_call(struct mvcc_task *t)
 	return container_of(t, struct mvcc_call, task);
 }
 
-/* Send the request again from its start. This and the next five functions may free @c. */
+/* Send the request again from its start. This and the next six functions may free @c. */
 void mvcc_call_restart(struct mvcc_call *c);
+/* Queue the next piece of a large request. Call this when the last one has left the queue. */
+void mvcc_call_continue_upload(struct mvcc_call *c);
 /* Restart a request that was answered BUSY. */
 void mvcc_call_retry(struct mvcc_call *c);
 void mvcc_call_finish(struct mvcc_call *c, int err);

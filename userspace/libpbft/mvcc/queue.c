@@ -487,6 +487,8 @@ static void send_next(struct pbft_mvcc *m, enum mvcc_mode way)
 		answered(f, err, 0, NULL, 0);
 	else if (op->opcode == MVCC_OP_VALUES)
 		mvcc_fetch_sent(op->task, op->arg);
+	else if (op->opcode == MVCC_OP_UPLOAD)
+		mvcc_call_continue_upload(to_call(op->task));
 }
 
 /* ---- the event loop ----------------------------------------------------------------------- */

@@ -10,7 +10,8 @@
 
 /*
  * A client counts the operations that are submitted while an earlier operation is still queued.
- * When the count reaches this value, it starts to pack several operations into one request.
+ * When the count reaches this value, it starts to pack several operations into one request. It
+ * starts earlier if it would otherwise have to order a read.
  */
 #define BACKLOG_MIN	128
 /*
@@ -27,8 +28,8 @@
  */
 struct packer *pbft_packer_needed(struct queue *q)
 {
-	if (q->packer || ++q->backlog < BACKLOG_MIN || q->flow->audit->thorough ||
-	    pbft_is_relay(q->flow->channel->id))
+	if (q->packer || (++q->backlog < BACKLOG_MIN && has_free_read(q->flow)) ||
+	    q->flow->audit->thorough || pbft_is_relay(q->flow->channel->id))
 		return q->packer;
 	q->packer = calloc(1, sizeof(*q->packer));
 	if (q->packer)

@@ -16,6 +16,7 @@ struct health_query {
 	u64 asked, seq;		/* time and number of the last query */
 	u64 until;		/* when the reports expire */
 	u64 by_tcp;		/* the voters whose daemons have answered by TCP meanwhile */
+	u64 held_back_at[PBFT_N_MAX];	/* when each last report came, if it has PBFT_RPF_HELD_BACK */
 	struct pbft_report request;
 	struct pbft_health_query reports;
 };
@@ -34,6 +35,8 @@ void pbft_session_ask_reports(struct session *s, u64 until, u64 now)
 		q->by_tcp = 0;
 	}
 	q->by_tcp |= pool->reached;
+	if (pool->query_client != s->channel->id)
+		memset(q->held_back_at, 0, sizeof(q->held_back_at));
 	pool->query_client = s->channel->id;
 	q->reports.n = s->channel->n;
 	q->asked = now;
@@ -70,6 +73,7 @@ void pbft_session_reported(struct session *s, const struct pbft_report *m,
 
 	if (!q || m->kind != PBFT_REPORT_ANSWER || head->seq != q->seq)
 		return;
+	q->held_back_at[head->sender] = le16_to_cpu(m->flags) & PBFT_RPF_HELD_BACK ? now : 0;
 	/*
 	 * @now is monotonic time while m->clock is wall-clock time, so clock_ahead is off by a
 	 * constant. That is harmless, because only the differences between the replicas' values are
@@ -80,6 +84,17 @@ void pbft_session_reported(struct session *s, const struct pbft_report *m,
 			.clock_ahead = le64_to_cpu(m->clock) - now },
 		.report = *m,
 	};
+}
+
+bool pbft_session_is_held_back(const struct session *s, u64 since)
+{
+	const struct health_query *q = s->pool->health_query;
+	u64 who = 0;
+
+	/* The clients of a transport share the reports, which are about the one that has asked. */
+	for (u32 i = 0; q && s->pool->query_client == s->channel->id && i < s->channel->n; i++)
+		who |= (u64)(q->held_back_at[i] > since) << i;
+	return pbft_has_honest(&s->accept->voters, who);
 }
 
 /*
@@ -106,6 +121,8 @@ void pbft_session_diagnose(const struct session *s, FILE *f, u64 now)
 	suspect_key(s, recent ? q->by_tcp : 0, f, now);
 	if (!recent)
 		return;
+	if (pbft_session_is_held_back(s, q->asked - min(q->asked, PBFT_OVERDUE)))
+		fputs("; the cluster works, but this key's role has used up its share", f);
 	pbft_diagnose_cluster(&q->reports, f);
 	pbft_diagnose_client(&q->reports, s->channel->cluster, f);
 }

@@ -185,6 +185,8 @@ void pbft_session_reported(struct session *s, const struct pbft_report *m,
 			   const struct pbft_head *head, u64 now);
 /* Return the largest value of the u64 at offset @field that a quorum of the reports reach, or 0. */
 u64 pbft_session_reported_by_quorum(const struct session *s, size_t field);
+/* Do f + 1 reports from after @since say that this key waits for its role's share? */
+bool pbft_session_is_held_back(const struct session *s, u64 since);
 /* Print what the recent reports say about a timeout. */
 void pbft_session_diagnose(const struct session *s, FILE *f, u64 now);
 void pbft_session_forget_reports(struct session_pool *pool);
