@@ -39,7 +39,7 @@ fuzz-mark-mocks := db reports
 $(foreach t,journals mark,$(eval fuzz-$(t)-lib := $(call fuzz-wrap,report_error)))
 fuzz-etcd-mocks := hash
 fuzz-etcd-src := $(filter-out %/main.c,$(etcd-own-src)) $(etcd-api).c \
-	$(addprefix userspace/gateway/common/,admission.c metrics.c outage.c peer.c)
+	$(addprefix userspace/gateway/common/,admission.c metrics.c monitor.c peer.c)
 fuzz-etcd-lib := $(etcd-libs)
 $(fuzz-dir)/targets/fuzz-etcd-cflags := -isystem $(B)/gen
 $(call fuzz-objects,$(etcd-own-src) $(fuzz-dir)/targets/fuzz-etcd.c): $(etcd-api).h

@@ -62,10 +62,16 @@ int pbft_mvcc_submit(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u6
 	return 0;
 }
 
-int pbft_mvcc_submit_paced(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 timeout,
-			   pbft_mvcc_admit_fn admit, pbft_mvcc_done_fn done, void *arg)
+int pbft_mvcc_start(struct pbft_mvcc_pending **handle, struct pbft_mvcc *m,
+		    const struct pbft_mvcc_request *rq, u64 timeout, pbft_mvcc_admit_fn admit,
+		    pbft_mvcc_done_fn done, void *arg)
 {
 	return pbft_mvcc_submit(m, rq, timeout, done, arg);
+}
+
+size_t pbft_mvcc_pending_bytes(const struct pbft_mvcc_pending *handle)
+{
+	return MIB;
 }
 
 int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *m, struct pbft_slice key,
@@ -95,6 +101,7 @@ s64 pbft_mvcc_watch_revision(const struct pbft_mvcc_watch *w)
 
 void pbft_mvcc_watch_pause(struct pbft_mvcc_watch *w, bool paused) {}
 void pbft_mvcc_watch_sync(struct pbft_mvcc_watch *w, s64 revision) {}
+void pbft_mvcc_cancel(struct pbft_mvcc_pending *handle) {}
 void pbft_mvcc_readmit(struct pbft_mvcc *m) {}
 void pbft_mvcc_response_free(struct pbft_mvcc_response *response) {}
 void report_error(const char *fmt, ...) {}
@@ -223,13 +230,16 @@ static void run(struct gateway *g, int fd)
 	answer();
 	watch_tick(g, now_ns());
 	watch_report_progress(g);
+	health_retry(g);
 	while (read(fd, sink, sizeof(sink)) > 0)
 		;
 }
 
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 {
-	struct gateway g = { .timeout = NSEC_PER_SEC, .outage.service = "mvcc" };
+	struct gateway g = {
+		.timeout = NSEC_PER_SEC, .monitor = { .service = "mvcc", .send = send_probe },
+	};
 	struct buf b = { 0 };
 	int fds[2];
 

@@ -77,20 +77,20 @@ static void add_standings(struct buf *out, const struct pbft_client *client)
 	}
 }
 
-void metrics_add_client(struct buf *out, const char *prefix, const struct outage *o)
+void metrics_add_client(struct buf *out, const char *prefix, const struct monitor *m)
 {
 	struct pbft_client_stats stats = { 0 };
 
-	pbft_client_stats(o->client, &stats);
-	metrics_add(out, prefix, "cluster_up", cluster_is_up(o), "1 if the cluster answers.");
+	pbft_client_stats(m->client, &stats);
+	metrics_add(out, prefix, "cluster_up", cluster_is_up(m), "1 if the cluster answers.");
 	metrics_add(out, prefix, "key_refused",
-		    o->revoked || (o->no_quorum && pbft_client_ignored(o->client)),
+		    m->revoked || (cluster_lacks_quorum(m) && pbft_client_ignored(m->client)),
 		    "1 if the replicas run, but refuse or ignore the gateway's key.");
 	metrics_add(out, prefix, "retransmits_total", stats.retransmits,
 		    "Operations sent to the replicas again.");
 	metrics_add(out, prefix, "bad_replies_total", stats.replies_bad,
 		    "Replies of replicas that were invalid or contradicted the others.");
-	add_standings(out, o->client);
+	add_standings(out, m->client);
 }
 
 static void add_usage(struct buf *out, const char *name, double value, const char *help)

@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "lib/util/buf.h"
-#include "outage.h"
+#include "monitor.h"
 
 #define LATENCY_BUCKETS	14
 
@@ -23,7 +23,7 @@ void metrics_add(struct buf *out, const char *prefix, const char *name, u64 valu
 void metrics_add_latencies(struct buf *out, const char *prefix, const struct latencies *l,
 			   const char *help);
 /* Add what the gateway knows as a client of the cluster. */
-void metrics_add_client(struct buf *out, const char *prefix, const struct outage *o);
+void metrics_add_client(struct buf *out, const char *prefix, const struct monitor *m);
 void metrics_add_process(struct buf *out, time_t started);
 
 #endif /* PBFT_GATEWAY_COMMON_METRICS_H */

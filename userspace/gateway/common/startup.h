@@ -17,7 +17,6 @@ _Static_assert(2 * LISTEN_MAX <= VALUES_MAX, "each address may get a second one 
  * A client notices a new epoch only while it waits for a result. So a gateway without work asks the
  * cluster something at this interval. Otherwise all machines that it knows could be replaced.
  */
-#define IDLE_PROBE_INTERVAL	(3 * NSEC_PER_SEC)
 /* After SIGTERM, accepted requests have this long to complete. */
 #define STOP_TIME		(7 * NSEC_PER_SEC)
 /* How long a peer has to close a connection after the last reply: see peer_discard_input(). */

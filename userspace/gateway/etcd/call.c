@@ -34,6 +34,8 @@ struct call *call_new(struct conn *c)
 	call->content_type = "application/json";
 	INIT_LIST_HEAD(&call->runnable);
 	INIT_LIST_HEAD(&call->waiting);
+	INIT_LIST_HEAD(&call->health_check);
+	INIT_LIST_HEAD(&call->submitted);
 	list_add_tail(&call->node, &c->calls);
 	return call;
 }
@@ -50,6 +52,7 @@ static void drop_request(struct call *call)
 	if (call->request)
 		protobuf_c_message_free_unpacked(call->request, NULL);
 	call->request = NULL;
+	call->request_len = 0;
 	list_del_init(&call->waiting);
 }
 
@@ -61,8 +64,8 @@ void call_detach(struct call *call)
 	output_free(&call->out);
 	buf_free(&call->in);
 	drop_request(call);
-	if (!call->executing)
-		call->request_len = 0;
+	list_del_init(&call->health_check);
+	call_cancel(call);
 	call_account(call);
 	/* Have the response that nobody will read given up. */
 	if (call->held)
@@ -195,9 +198,9 @@ void call_begin(struct call *call)
 	} else if (!conn_is_authorized(call->conn)) {
 		call_refuse(call, GRPC_PERMISSION_DENIED, "%s",
 			    admission_refusal(why, &call->conn->peer));
-	} else if (call->conn->g->outage.revoked) {
+	} else if (call->conn->g->monitor.revoked) {
 		call_fail(call, -EKEYREVOKED);
-	} else if (call->needs_leader && call->conn->g->outage.no_quorum) {
+	} else if (call->needs_leader && cluster_lacks_quorum(&call->conn->g->monitor)) {
 		call_fail(call, ERR_NO_LEADER);
 	}
 }
@@ -281,7 +284,7 @@ static size_t frame_grpc(struct call *call)
 
 	if (call->in.len < GRPC_PREFIX)
 		return 0;
-	len = (u32)p[1] << 24 | p[2] << 16 | p[3] << 8 | p[4];
+	len = be32_at(p + 1);
 	if (p[0])
 		call_refuse(call, GRPC_UNIMPLEMENTED, "pbft-etcd does not support compression");
 	else if (len > GRPC_MESSAGE_MAX)
@@ -350,10 +353,13 @@ static void execute(struct call *call)
 	if (!call->finished)
 		call->method->handle(call, call->request);
 	drop_request(call);
-	if (call->method->stream) {
-		call->request_len = 0;
+	if (call->method->stream)
 		release_large(call);
-	}
+}
+
+static bool has_room(const struct conn *c)
+{
+	return c->requests < CONN_REQUESTS_MAX && c->submitted_bytes < CONN_SUBMITTED_MAX;
 }
 
 /* Called when the input holds no complete message: wait for more, or end the call. */
@@ -380,17 +386,29 @@ static bool stream_is_busy(const struct call *call)
 					call_unread(call) >= STREAM_UNREAD_MAX);
 }
 
-/* Decode the next message of the input, and return whether there is a request. */
+/*
+ * Decode the next message of the input, and return whether there is a request. A unary call waits for
+ * its turn before that, because a decoded request can be thirty times as large.
+ */
 static bool next_request(struct call *call)
 {
-	const size_t len = call->grpc ? frame_grpc(call) : frame_json(call);
+	struct conn *c = call->conn;
 
-	if (!len && !call->finished)
+	call->framed = call->framed ?: call->grpc ? frame_grpc(call) : frame_json(call);
+	if (!call->framed && !call->finished)
 		await_input(call);
-	if (!len)
+	if (!call->framed)
+		return false;
+	if (call->turn == TURN_UNASKED && !call->method->stream &&
+	    !(list_empty(&c->waiting) && has_room(c))) {
+		list_move_tail(&call->waiting, &c->waiting);
+		call->turn = TURN_AWAITED;
+	}
+	if (call->turn == TURN_AWAITED)
 		return false;
 	list_del_init(&call->waiting);
-	decode(call, len);
+	decode(call, call->framed);
+	call->framed = 0;
 	return call->request;
 }
 
@@ -399,11 +417,7 @@ static void process_messages(struct call *call)
 	while (accepts_input(call) && !stream_is_busy(call)) {
 		if ((!call->request && !next_request(call)) || watch_must_wait(call))
 			return;
-		if (call->method->stream ||
-		    (list_empty(&call->conn->waiting) && call->conn->requests < CONN_REQUESTS_MAX))
-			execute(call);
-		else
-			list_add_tail(&call->waiting, &call->conn->waiting);
+		execute(call);
 	}
 }
 
@@ -422,10 +436,8 @@ static bool run(struct call *call)
 		observe_close(call);
 		buf_free(&call->in);
 	}
-	if (call->finished && !call->executing) {
-		call->request_len = 0;
+	if (call->finished && !call->executing)
 		release_large(call);
-	}
 	watch_regulate(call);
 	observe_regulate(call);
 	call_account(call);
@@ -457,9 +469,10 @@ static bool resume_one(struct conn *c)
 	} else {
 		call = list_empty(&c->waiting) ? NULL :
 			list_first_entry(&c->waiting, struct call, waiting);
-		if (!call || c->requests >= CONN_REQUESTS_MAX)
+		if (!call || !has_room(c))
 			return false;
-		execute(call);
+		list_del_init(&call->waiting);
+		call->turn = TURN_GRANTED;
 	}
 	call_wake(call);
 	return true;

@@ -201,7 +201,7 @@ static void write_failed(struct claim *c, int err)
 /* Return whether it is worth another attempt. */
 static bool withdrawal_failed(struct claim *c, int err)
 {
-	if (err < 0 && !c->g->outage.revoked)
+	if (err < 0 && !c->g->monitor.revoked)
 		return true;
 	report_error("the key of a Lock or Campaign that has ended stays until its lease %" PRIx64 " does: %s",
 		     (uint64_t)c->lease, pbft_mvcc_explain(c->g->mvcc, err));
@@ -215,7 +215,7 @@ static void answered(void *arg, int err, struct pbft_mvcc_response *res)
 	struct claim *c = arg;
 	bool later = false;
 
-	monitor_response(c->g, err, res);
+	note_response(c->g, err, res);
 	if (!err)
 		executed(c, res);
 	else if (c->state == CLAIM_WRITING)

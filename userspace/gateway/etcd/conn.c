@@ -126,7 +126,8 @@ static bool feed(struct conn *c)
 
 static bool wants_input(const struct conn *c)
 {
-	return c->readable && (!c->in.len || !c->protocol);
+	/* HTTP/2 leaves only the beginning of a frame in the input. */
+	return c->readable && (!c->in.len || c->protocol != &http1_protocol);
 }
 
 /* TLS is optional on a Unix socket, which etcd's clients call unix:// or unixs://. */

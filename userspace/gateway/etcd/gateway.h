@@ -15,7 +15,7 @@
 
 #include "gateway/common/admission.h"
 #include "gateway/common/metrics.h"
-#include "gateway/common/outage.h"
+#include "gateway/common/monitor.h"
 #include "gateway/common/peer.h"
 #include "lib/util/clock.h"
 #include "message.h"
@@ -32,6 +32,7 @@
 /* Concurrent HTTP/2 streams of a connection. Its watches cannot take more than half of them. */
 #define STREAMS_MAX		32768
 #define CONN_REQUESTS_MAX	1024		/* further requests of a connection wait */
+#define CONN_SUBMITTED_MAX	(32 * MIB)	/* so do they while its others take this much */
 /* A stream produces no more output while its client has this many bytes left to read. */
 #define STREAM_UNREAD_MAX	MIB
 #define BUFFERED_MAX		(512 * MIB)	/* max. bytes that all connections may buffer */
@@ -129,11 +130,12 @@ struct gateway {
 	struct list_head abandoned;	/* those whose calls have ended */
 	size_t abandoned_bytes;
 
-	/* The state of outage detection and automatic compaction (monitor.c). */
-	struct outage outage;
+	/* The state of outage detection and automatic compaction (background.c). */
+	struct monitor monitor;
+	enum cluster_state state;	/* that of @monitor when we last looked */
+	struct list_head health_checks;	/* the calls that wait for monitor_readiness() */
 	s64 revision;			/* latest revision that the cluster has reported */
 	s64 probed_revision;		/* @revision at the last probe */
-	u64 ordered_at;			/* when /health last saw an operation ordered */
 	u64 reverted, too_large;	/* the sessions that @client has given up, by cause */
 	u64 size, limit, limit_due;	/* of the store, in bytes; when to ask for the limit */
 	bool full;			/* the cluster says that its store is full */
@@ -188,6 +190,8 @@ struct conn {
 	bool closing;			/* close the connection once @out is written */
 	struct buf in, out;
 	size_t out_at;
+	/* The frames of HTTP/2: the bytes before the next header, and the last stream opened. */
+	u32 frame_left, last_stream;
 	u64 opened_at;
 	u64 calls_due_at;		/* no call times out before this */
 	u64 blocked_since;		/* since when the socket has taken no output, or 0 */
@@ -203,6 +207,7 @@ struct conn {
 	/* Calls that wait for permission to buffer more than SMALL_INPUT bytes of input. */
 	struct list_head wait_large;
 	u32 executing, large, watchers;
+	size_t submitted_bytes;		/* the sum over its calls */
 	u32 requests;			/* unary calls that are executing or not read completely */
 	u32 admitted[SIZE_CLASSES];	/* those of them that have a large response */
 };
@@ -210,6 +215,8 @@ struct conn {
 struct call {
 	struct conn *conn;
 	struct list_head node, runnable, waiting;
+	struct list_head health_check;	/* in g->health_checks */
+	struct list_head submitted;	/* its requests to the cluster (reply.c) */
 	const struct method *method;
 	s32 stream_id;			/* HTTP/2 stream id; 0 for HTTP/1.1 */
 	bool detached;			/* the client has gone, or has the whole response */
@@ -223,11 +230,14 @@ struct call {
 
 	struct buf in;
 	struct json_scan scan;
+	size_t framed;			/* the length of the first message in @in, once it is known */
+	enum { TURN_UNASKED, TURN_AWAITED, TURN_GRANTED } turn;	/* see conn->waiting */
 	bool in_ended, large;
 	u64 input_at;			/* when input last arrived or was allowed */
 	u32 received;			/* number of request messages received */
 	ProtobufCMessage *request;	/* the request that is decoded but not yet executed */
 	size_t request_len;
+	size_t submitted_bytes;		/* what libpbft holds for its requests */
 	u32 executing;
 	u64 answer_by;			/* see call_expect_answer(); 0: it expects none */
 	bool needs_no_quorum;		/* @reply gets NULL if the cluster does not answer soon */
@@ -323,6 +333,11 @@ void call_expire_all(struct conn *c, u64 now);
 /* Process the connection's calls that call_wake() has queued. Return false to close it. */
 bool call_run_all(struct conn *c);
 
+static inline u32 be32_at(const u8 *p)
+{
+	return (u32)p[0] << 24 | p[1] << 16 | p[2] << 8 | p[3];
+}
+
 static inline size_t call_unread(const struct call *call)
 {
 	return call->out.unread;
@@ -348,6 +363,8 @@ void call_account(struct call *call);
 /* Submit @rq to the cluster, and later pass the response to @reply. An error ends the call. */
 void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 		 void (*reply)(struct call *call, const struct pbft_mvcc_response *res));
+/* Drop those requests of the call that nobody needs any more, unless they have been sent. */
+void call_cancel(struct call *call);
 /* Send @message, with @revision in its header. This also ends the call, unless it is a stream. */
 void call_send(struct call *call, void *message, s64 revision);
 /* The two halves of call_send(), between which the caller may append further encoded fields. */
@@ -438,25 +455,28 @@ const char *status_parse_urls(void *gateway, const char *text);
 
 void health_version(struct call *call, const void *request);
 void health_check(struct call *call, const void *request);
+/* Answer the health checks that wait, if the monitor has decided. */
+void health_retry(struct gateway *g);
 void metrics_page(struct call *call, const void *request);
 void metrics_count(struct call *call);
 
-/* A health check reports a cluster that does not serve the gateway in its reply, not as an error. */
+/* A health check needs no authorization, and reports an outage in its reply, not as an error. */
 static inline bool call_is_health_check(const struct call *call)
 {
 	return call->method->handle == health_check;
 }
 
-/* ---- monitor.c ------------------------------------------------------------------- */
+/* ---- background.c ---------------------------------------------------------------- */
 
 extern const struct pbft_mvcc_request read_status;
 
 void gateway_init(struct gateway *g);
+bool send_probe(struct monitor *m, enum probe_kind kind);
 /* Record an answer of the cluster, or its absence. */
-void monitor_result(struct gateway *g, int err, s64 revision);
+void note_result(struct gateway *g, int err, s64 revision);
 /* The same for a request, whose response @res is NULL after an error. */
-void monitor_response(struct gateway *g, int err, const struct pbft_mvcc_response *res);
-void monitor_tick(struct gateway *g, u64 now);
+void note_response(struct gateway *g, int err, const struct pbft_mvcc_response *res);
+void background_tick(struct gateway *g, u64 now);
 
 static inline bool store_is_full(const struct gateway *g)
 {

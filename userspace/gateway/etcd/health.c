@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The pages /version, /livez, /health and /readyz, and gRPC's health service. */
+#include <errno.h>
+
 #include "gateway.h"
 
 void health_version(struct call *call, const void *request)
@@ -30,7 +32,7 @@ static const char *space_problem(const struct call *call)
 
 static void send_health(struct call *call, bool answers)
 {
-	const char *problem = answers ? space_problem(call) : outage_explain(&call->conn->g->outage);
+	const char *problem = answers ? space_problem(call) : monitor_explain(&call->conn->g->monitor);
 	struct buf *out = &call->out.next;
 
 	if (call->grpc) {
@@ -46,41 +48,31 @@ static void send_health(struct call *call, bool answers)
 	call_send_page(call, *problem ? 503 : 200, "application/json");
 }
 
-static void ordered(struct call *call, const struct pbft_mvcc_response *res)
+void health_retry(struct gateway *g)
 {
-	if (res)
-		call->conn->g->ordered_at = now_ns();
-	send_health(call, res);
-}
+	const int ready = list_empty(&g->health_checks) ? -EAGAIN : monitor_readiness(&g->monitor);
 
-/*
- * Reads work while nothing can be ordered, so also order an operation without an effect: no lease
- * has the id 0. One a second is enough, however many probes there are.
- */
-static void status_read(struct call *call, const struct pbft_mvcc_response *res)
-{
-	static const struct pbft_mvcc_request renew_none = { .type = PBFT_MVCC_RENEW };
+	while (ready >= 0 && !list_empty(&g->health_checks)) {
+		struct call *call = list_first_entry(&g->health_checks, struct call, health_check);
 
-	if (res && now_ns() - call->conn->g->ordered_at >= NSEC_PER_SEC)
-		call_submit(call, &renew_none, ordered);
-	else
-		send_health(call, res);
+		list_del_init(&call->health_check);
+		if (!call->finished)
+			send_health(call, ready);
+	}
 }
 
 /* With serializable=true, which kubeadm's liveness probe has, etcd needs no quorum. */
 void health_check(struct call *call, const void *request)
 {
-	const struct gateway *g = call->conn->g;
+	struct gateway *g = call->conn->g;
 	const Pb__HealthCheck *m = request;
 
 	/* Like etcd, the gateway knows only the empty name, which stands for the whole server. */
 	if (m && m->service.len)
 		call_finish(call, GRPC_NOT_FOUND, "unknown service");
-	else if (g->outage.revoked || has_parameter(call, "serializable=true") ||
+	else if (has_parameter(call, "serializable=true") ||
 		 has_parameter(call, "exclude=linearizable_read"))
-		send_health(call, !g->outage.revoked && !g->outage.wrong_service);
-	else if (g->outage.no_quorum)
-		send_health(call, false);
+		send_health(call, !g->monitor.revoked && !g->monitor.wrong_service);
 	else
-		call_submit(call, &read_status, status_read);
+		list_add_tail(&call->health_check, &g->health_checks);
 }

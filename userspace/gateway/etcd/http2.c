@@ -8,6 +8,8 @@
 
 #include "gateway.h"
 
+#define FRAME_HEAD	9
+#define RESET_LEN	4
 #define CONN_WINDOW	(4 * MIB)
 /* Disconnect a client that lets more than this many outgoing frames queue up by not reading. */
 #define QUEUED_MAX	(2 * STREAMS_MAX)
@@ -258,18 +260,55 @@ static bool http2_open(struct conn *c)
 		if (!nghttp2_session_server_new2(&s, cb, c, option))
 			c->session = s;
 	}
+	c->frame_left = NGHTTP2_CLIENT_MAGIC_LEN;
 	nghttp2_option_del(option);
 	nghttp2_session_callbacks_del(cb);
 	return c->session && !nghttp2_submit_settings(s, 0, settings, ARRAY_SIZE(settings)) &&
 	       !nghttp2_session_set_local_window_size(s, 0, 0, CONN_WINDOW);
 }
 
+/*
+ * Return how many of the @len bytes may go to nghttp2. They end before an incomplete header, or before
+ * the reset of a stream that has never been opened, whose length is then stored in *@skip. gRPC's C
+ * library sends that if a deadline passes before its call has left. etcd ignores it, but nghttp2
+ * would end the connection, as the RFC demands.
+ */
+static size_t follow_frames(struct conn *c, const u8 *data, size_t len, size_t *skip)
+{
+	size_t at = min_t(size_t, c->frame_left, len);
+
+	*skip = 0;
+	for (c->frame_left -= at; len - at >= FRAME_HEAD;) {
+		const u32 size = FRAME_HEAD + (be32_at(data + at) >> 8);
+		const u32 stream = be32_at(data + at + 5) & INT32_MAX;
+		const size_t here = min_t(size_t, size, len - at);
+
+		if (data[at + 3] == NGHTTP2_RST_STREAM && stream > c->last_stream &&
+		    size == FRAME_HEAD + RESET_LEN) {
+			*skip = here == size ? size : 0;
+			break;
+		}
+		if (data[at + 3] == NGHTTP2_HEADERS)
+			c->last_stream = max(c->last_stream, stream);
+		at += here;
+		c->frame_left = size - here;
+	}
+	return at;
+}
+
 static ssize_t http2_receive(struct conn *c, const u8 *data, size_t len)
 {
-	const ssize_t used = nghttp2_session_mem_recv(c->session, data, len);
+	size_t at = 0, skip;
+	ssize_t used;
 
+	do {
+		const size_t part = follow_frames(c, data + at, len - at, &skip);
+
+		used = nghttp2_session_mem_recv(c->session, data + at, part);
+		at += part + skip;
+	} while (used >= 0 && skip);
 	if (used >= 0 && nghttp2_session_get_outbound_queue_size(c->session) <= QUEUED_MAX)
-		return len;
+		return at;
 	peer_log(&c->peer, "the connection is closed: %s",
 		 used < 0 ? nghttp2_strerror(used) : "the client does not read");
 	return -1;

@@ -95,7 +95,7 @@ static size_t evictable(const struct call *call, enum pressure level, u64 now)
 	if (call->detached ||
 	    !(level == ANY || does_not_read(call->conn, now) || is_stalled(call, level, now)))
 		return 0;
-	return (call->executing ? call->in.len : call->input_bytes) + output_memory(&call->out);
+	return call->input_bytes + output_memory(&call->out);
 }
 
 struct holder {

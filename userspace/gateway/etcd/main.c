@@ -91,7 +91,7 @@ static void tick(struct gateway *g, struct runtime *rt, u64 now)
 		tls_refresh(g->tls);
 	conn_tick(g, now);
 	limits_tick(g, now);
-	monitor_tick(g, now);
+	background_tick(g, now);
 	watch_tick(g, now);
 	claims_tick(g);
 }
@@ -124,6 +124,7 @@ static int loop(struct gateway *g, struct runtime *rt)
 			tick(g, rt, now);
 		}
 		watch_report_progress(g);
+		health_retry(g);
 		conn_run_ready(g);
 		limits_enforce(g);
 	}
@@ -144,7 +145,9 @@ static int serve(struct gateway *g, struct runtime *rt)
 	pbft_mvcc_set_memory_limit(g->mvcc, RESPONSE_MAX);
 	g->client = rt->client;
 	g->id = rt->login.id;
-	g->outage = (struct outage){ .client = g->client, .id = g->id, .service = "mvcc" };
+	g->monitor = (struct monitor){
+		.client = g->client, .id = g->id, .service = "mvcc", .send = send_probe,
+	};
 	g->cluster_id = pbft_cluster_id(rt->cluster);
 	g->timeout = rt->timeout;
 	g->epoll = rt->epoll;

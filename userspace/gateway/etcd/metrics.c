@@ -59,7 +59,7 @@ static void add_gauge(struct buf *out, const char *name, u64 value, const char *
 /* These are the metrics that etcd's standard alerts read. */
 static void add_etcd(struct buf *out, const struct gateway *g)
 {
-	add_gauge(out, "server_has_leader", cluster_is_up(&g->outage), "1 if the cluster answers.");
+	add_gauge(out, "server_has_leader", cluster_is_up(&g->monitor), "1 if the cluster answers.");
 	add_gauge(out, "mvcc_db_total_size_in_bytes", g->size, "The size of the store.");
 	if (g->limit)
 		add_gauge(out, "server_quota_backend_bytes", g->limit, "The limit of the store.");
@@ -78,7 +78,7 @@ void metrics_page(struct call *call, const void *request)
 	const struct gateway *g = call->conn->g;
 	struct buf *out = &call->out.next;
 
-	metrics_add_client(out, PREFIX, &g->outage);
+	metrics_add_client(out, PREFIX, &g->monitor);
 	add(out, "store_full", store_is_full(g), "1 if the store lacks space for writes.");
 	if (g->tls)
 		add(out, "tls_certificate_expiry_seconds", tls_expiry(g->tls),

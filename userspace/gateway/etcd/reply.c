@@ -9,7 +9,6 @@
 
 #include "gateway.h"
 
-#define HEALTH_TIMEOUT	(5 * NSEC_PER_SEC)
 #define BRIEF_TIMEOUT	(2 * NSEC_PER_SEC)
 
 /* etcd's errors. The codes and texts must be exact, because clients recognise errors by them. */
@@ -84,7 +83,7 @@ const char *http_status_text(int status)
 
 void call_account(struct call *call)
 {
-	const size_t bytes = call->in.len + call->request_len;
+	const size_t bytes = call->in.len + call->request_len + call->submitted_bytes;
 
 	call->conn->g->buffers.bytes += bytes - call->input_bytes;
 	call->input_bytes = bytes;
@@ -194,7 +193,7 @@ static void log_refusal(struct call *call, int err)
 
 void call_fail(struct call *call, int err)
 {
-	if (err < 0 && call->conn->g->outage.revoked)
+	if (err < 0 && call->conn->g->monitor.revoked)
 		err = -EKEYREVOKED;
 	log_refusal(call, err);
 	if (err == -ETIMEDOUT && call->deadline && now_ns() >= call->deadline) {
@@ -281,10 +280,33 @@ void call_send_page(struct call *call, int http_status, const char *content_type
 /* ---- requests to the cluster ----------------------------------------------------- */
 
 struct submitted {
+	struct list_head node;		/* in call->submitted */
 	struct call *call;
+	struct pbft_mvcc_pending *pending;
+	size_t bytes;
 	u32 type;
 	s64 lease;
 };
+
+static void set_bytes(struct submitted *s, size_t bytes)
+{
+	s->call->submitted_bytes += bytes - s->bytes;
+	s->call->conn->submitted_bytes += bytes - s->bytes;
+	s->bytes = bytes;
+}
+
+/* Whatever ends a lease, a lock or a candidacy must execute although its client has gone. */
+void call_cancel(struct call *call)
+{
+	struct submitted *s;
+
+	if (list_empty(&call->submitted) || strcmp(call->method->service, "KV"))
+		return;
+	list_for_each_entry(s, &call->submitted, node) {
+		pbft_mvcc_cancel(s->pending);
+		set_bytes(s, 0);
+	}
+}
 
 static void answer(const struct submitted *s, int err, const struct pbft_mvcc_response *res)
 {
@@ -295,17 +317,13 @@ static void answer(const struct submitted *s, int err, const struct pbft_mvcc_re
 
 	/*
 	 * If the lease to renew has expired, send an ordinary reply with a TTL of 0. An error would
-	 * end the gRPC stream, on which the client renews its other leases too. For a probe, a
-	 * refusal proves just as well that its renewal was ordered.
+	 * end the gRPC stream, on which the client renews its other leases too.
 	 */
-	if (s->type == PBFT_MVCC_RENEW && !call->finished &&
-	    (err == PBFT_MVCC_LEASE_NOT_FOUND ||
-	     (err == PBFT_MVCC_DENIED && call_is_health_check(call))))
+	if (s->type == PBFT_MVCC_RENEW && !call->finished && err == PBFT_MVCC_LEASE_NOT_FOUND)
 		call->reply(call, &expired);
-	else if (err && !call_is_health_check(call) && !call->needs_no_quorum)
+	else if (err && !call->needs_no_quorum)
 		call_fail(call, err);
 	else if (!call->finished)
-		/* After an error @res is NULL, which a page such as /health reports itself. */
 		call->reply(call, res);
 }
 
@@ -318,7 +336,9 @@ static void answered(void *arg, int err, struct pbft_mvcc_response *res)
 
 	call->executing--;
 	c->executing--;
-	monitor_response(g, err, res);
+	list_del(&s->node);
+	set_bytes(s, 0);
+	note_response(g, err, res);
 	answer(s, err, res);
 	admit_answered(call);
 	pbft_mvcc_response_free(res);
@@ -337,7 +357,8 @@ void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 	struct submitted *s = malloc(sizeof(*s));
 	struct conn *c = call->conn;
 	const u64 now = now_ns();
-	u64 timeout = call_is_health_check(call) ? min(c->g->timeout, HEALTH_TIMEOUT) : c->g->timeout;
+	u64 timeout = c->g->timeout;
+	struct pbft_mvcc_pending *pending = NULL;
 	int err;
 
 	if (call->deadline > now)
@@ -350,13 +371,15 @@ void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 		err = call_overload(call, "the limit is 32768 for a connection");
 	else
 		err = !s ? -ENOMEM :
-		      pbft_mvcc_submit_paced(c->g->mvcc, rq, timeout, may_grow, answered, s);
+		      pbft_mvcc_start(&pending, c->g->mvcc, rq, timeout, may_grow, answered, s);
 	if (err) {
 		free(s);
 		call_fail(call, err);
 		return;
 	}
-	*s = (struct submitted){ call, rq->type, rq->lease };
+	*s = (struct submitted){ .call = call, .pending = pending, .type = rq->type, .lease = rq->lease };
+	list_add_tail(&s->node, &call->submitted);
+	set_bytes(s, pbft_mvcc_pending_bytes(pending));
 	call->reply = reply;
 	call->executing++;
 	c->executing++;

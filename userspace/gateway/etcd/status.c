@@ -111,7 +111,7 @@ void status_alarm(struct call *call, const void *request)
 	call->needs_no_quorum = true;
 	if (rq->action == PB__ALARM__ACTION__ACTIVATE)
 		call_refuse(call, GRPC_UNIMPLEMENTED, "pbft-etcd does not let clients raise alarms");
-	else if (call->conn->g->outage.no_quorum)
+	else if (cluster_lacks_quorum(&call->conn->g->monitor))
 		reply(call, NULL);
 	else
 		call_submit(call, &read_status, reply);

@@ -12,6 +12,7 @@
  * and each stays paused until all earlier ones have been announced to the client.
  */
 #include <errno.h>
+#include <search.h>
 #include <stdlib.h>
 
 #include "gateway.h"
@@ -24,7 +25,8 @@
 struct watch_stream {
 	struct call *call;
 	struct list_head node, watchers;
-	s64 next_id, highest_id;
+	void *by_id;		/* the watchers once more, in a tree of tsearch(3) */
+	s64 next_id;
 	s64 sent;		/* highest revision sent in an event or a progress notification */
 	/*
 	 * Revision that all watchers must reach before the client's progress request is answered,
@@ -64,6 +66,13 @@ static bool is_announced(const struct watcher *w)
 	return list_empty(&w->opening);
 }
 
+static int compare_ids(const void *a, const void *b)
+{
+	const s64 x = ((const struct watcher *)a)->options.id, y = ((const struct watcher *)b)->options.id;
+
+	return (x > y) - (x < y);
+}
+
 static void free_watcher(struct watcher *w)
 {
 	struct conn *c = w->stream->call->conn;
@@ -74,19 +83,15 @@ static void free_watcher(struct watcher *w)
 	pbft_mvcc_watch_close(w->watch);
 	list_del(&w->opening);
 	list_del(&w->node);
+	tdelete(w, &w->stream->by_id, compare_ids);
 	free(w);
 }
 
 static struct watcher *find(struct watch_stream *s, s64 id)
 {
-	struct watcher *w;
+	struct watcher **found = tfind(&(struct watcher){ .options.id = id }, &s->by_id, compare_ids);
 
-	if (id > s->highest_id)
-		return NULL;
-	list_for_each_entry(w, &s->watchers, node)
-		if (w->options.id == id)
-			return w;
-	return NULL;
+	return found ? *found : NULL;
 }
 
 /*
@@ -184,7 +189,7 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 	struct watch_stream *s = w->stream;
 	struct gateway *g = gateway_of(s);
 
-	monitor_result(g, err, err ? 0 : u->revision);
+	note_result(g, err, err ? 0 : u->revision);
 	g->progress_due |= s->progress_due;
 	w->err = err;
 	w->resume = u->compacted;
@@ -289,7 +294,8 @@ void watch_tick(struct gateway *g, u64 now)
 
 	list_for_each_entry(s, &g->streams, node) {
 		g->progress_due |= s->progress_due;
-		if (g->outage.no_quorum || s->paused || now < s->notified_at + g->progress_interval)
+		if (cluster_lacks_quorum(&g->monitor) || s->paused ||
+		    now < s->notified_at + g->progress_interval)
 			continue;
 		s->notified_at = now;
 		list_for_each_entry(w, &s->watchers, node) {
@@ -377,10 +383,11 @@ static void create(struct watch_stream *s, const Pb__WatchCreate *m)
 	pbft_mvcc_watch_pause(w->watch, true);
 	list_add_tail(&w->node, &s->watchers);
 	list_add_tail(&w->opening, &s->opening);
-	s->highest_id = max(s->highest_id, w->options.id);
 	s->n_opening++;
 	s->call->conn->watchers++;
 	g->watchers++;
+	if (!tsearch(w, &s->by_id, compare_ids))
+		call_fail(s->call, -ENOMEM);
 }
 
 static void cancel(struct watch_stream *s, s64 id)
@@ -397,7 +404,7 @@ static struct watch_stream *open_stream(struct call *call)
 
 	if (!s)
 		return NULL;
-	*s = (struct watch_stream){ .call = call, .highest_id = -1, .notified_at = now_ns() };
+	*s = (struct watch_stream){ .call = call, .notified_at = now_ns() };
 	INIT_LIST_HEAD(&s->watchers);
 	INIT_LIST_HEAD(&s->opening);
 	list_add_tail(&s->node, &call->conn->g->streams);

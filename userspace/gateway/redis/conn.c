@@ -16,7 +16,7 @@
 
 #define READ_BUDGET		16		/* max. reads per connection and loop pass */
 #define OUT_MAX		(256 * 1024)	/* pause commands at this many unsent reply bytes */
-#define BACKLOG_MIB	512		/* max. MiB of commands to buffer while paused */
+#define HELD_MIB	512		/* max. MiB in the buffers of all connections */
 
 /* ---- replies --------------------------------------------------------------------- */
 
@@ -132,6 +132,7 @@ static void free_conn(struct conn *c)
 	if (c->next)
 		c->next->prev = c->prev;
 	c->gateway->conns--;
+	c->gateway->held -= c->held;
 	resp_free(&c->resp);
 	buf_free(&c->backlog);
 	buf_free(&c->out);
@@ -186,6 +187,52 @@ void conn_close_all(struct gateway *f)
 		c->again = false;
 	}
 	conn_sweep(f);
+}
+
+/* ---- the limit on memory --------------------------------------------------------- */
+
+static void count_held(struct conn *c)
+{
+	const size_t held = c->backlog.len + c->out.len + c->op.len + c->queue.len + c->marks.len +
+			    c->found.len + c->resp.command.len;
+
+	c->gateway->held += held - c->held;
+	c->held = held;
+}
+
+static void discard_backlog(struct conn *c)
+{
+	buf_free(&c->backlog);
+	c->backlog_at = 0;
+	c->overflow = true;
+}
+
+/* A connection that loses only its backlog still gets its replies, and then an error. */
+static void evict(struct conn *c)
+{
+	if (2 * c->backlog.len < c->held) {
+		peer_log(&c->peer, "the connection is closed: the buffers have reached their limit of %d MiB, and it holds most of that",
+			 HELD_MIB);
+		drop(c);
+		buf_free(&c->out);
+		buf_free(&c->found);
+	}
+	discard_backlog(c);
+	count_held(c);
+}
+
+static void enforce_limit(struct gateway *f)
+{
+	while (f->held > (size_t)HELD_MIB << 20) {
+		struct conn *worst = NULL;
+
+		for (struct conn *c = f->first; c; c = c->next)
+			if (c->fd >= 0 && (!worst || c->held > worst->held))
+				worst = c;
+		if (!worst)
+			return;
+		evict(worst);
+	}
 }
 
 /* ---- input and output ------------------------------------------------------------ */
@@ -259,11 +306,8 @@ static void fill_backlog(struct conn *c)
 		if (c->quit || c->overflow)
 			continue;
 		buf_add(&c->backlog, data, n);
-		if (c->backlog.lost || c->backlog.len - c->backlog_at > (size_t)BACKLOG_MIB << 20) {
-			buf_free(&c->backlog);
-			c->backlog_at = 0;
-			c->overflow = true;
-		}
+		if (c->backlog.lost)
+			discard_backlog(c);
 	}
 }
 
@@ -304,8 +348,8 @@ static bool next_command(struct conn *c)
 	size_t used;
 
 	if (c->overflow && !c->have && !c->quit && !c->n) {
-		reply_error(c, "ERR the client does not read its replies, and more than %d MiB of commands are queued or memory is exhausted: the rest of the pipeline was not executed",
-			    BACKLOG_MIB);
+		reply_error(c, "ERR the client does not read its replies, and more than %d MiB are buffered for all clients or memory is exhausted: the rest of the pipeline was not executed",
+			    HELD_MIB);
 		peer_log(&c->peer, "the connection is closed: the client does not read its replies");
 		c->quit = true;
 	}
@@ -361,6 +405,8 @@ void conn_run(struct conn *c)
 	/* After the end of the input, close only when all commands have been answered. */
 	if (c->fd >= 0 && c->ended && !c->busy && !c->out.len)
 		drop(c);
+	count_held(c);
+	enforce_limit(c->gateway);
 }
 
 void conn_event(struct conn *c, uint32_t events)

@@ -15,7 +15,7 @@
 #include "lib/ops/redis_commands.h"
 #include "lib/util/stream_server.h"
 #include "gateway/common/metrics.h"
-#include "gateway/common/outage.h"
+#include "gateway/common/monitor.h"
 #include "gateway/common/peer.h"
 #include "resp.h"
 
@@ -67,12 +67,15 @@ struct conn {
 	struct resp resp;
 	bool have;		/* @resp holds a complete command that is not dispatched yet */
 	struct buf out;
+	size_t held;		/* what the gateway has counted for all these buffers */
 
 	/* The operation being built: commands for the replicas, and the handler of their result. */
 	struct buf op;
 	uint32_t n;		/* number of commands in @op */
+	size_t part_len;	/* if not 0, only so many bytes of @op are sent */
 	bool writes, atomic;
 	bool needs_clock, has_clock;	/* @op should carry our clock; it was sent with it */
+	uint64_t clock_asked_at;	/* when the replicas last asked for it */
 	bool optional;		/* if @op fails or takes OUTAGE_TIME, @answer is called with NULL */
 	bool busy;		/* @op is outstanding, or waits for room in the request window */
 	uint64_t since;
@@ -108,11 +111,8 @@ struct gateway {
 	bool stopping;		/* no further command begins */
 	const char *failed;	/* message of a fatal error, or NULL */
 
-	/* The cluster's health (monitor.c). */
-	struct outage outage;
-	bool probe_sent, order_sent;	/* a probe is outstanding: a read, an ordered one */
-	uint64_t ordering_since;	/* since when /health waits for an ordered probe, or 0 */
-	uint64_t ordered_at;	/* when the last one was answered */
+	struct monitor monitor;
+	size_t held;		/* bytes in the buffers of all connections */
 
 	/* The pages of --listen-metrics, and their counters (pages.c). */
 	struct pbft_server pages;	/* its request is NULL unless it is open */
@@ -189,23 +189,18 @@ void local_reset(struct conn *c);
 
 void info_info(struct conn *c);
 
-/* ---- monitor.c ------------------------------------------------------------------- */
+/* ---- probe.c --------------------------------------------------------------------- */
 
-/* Record the outcome of an operation, as a pbft_done_fn gets it. */
-void monitor_result(struct gateway *f, int err, uint8_t status, const void *result, uint32_t len);
-/* Probe the cluster if that is due. Call this at least once in PROBE_INTERVAL. */
-void monitor_tick(struct gateway *f, uint64_t now);
-/*
- * Return 1 if the cluster serves reads and writes, and 0 if it does not. Return -EAGAIN while a
- * probe has to decide that.
- */
-int monitor_health(struct gateway *f);
+/* Record the outcome of an operation, as a pbft_done_fn gets it. Return true if it is an answer. */
+bool note_result(struct gateway *f, bool ordered, int err, uint8_t status, const void *result,
+		 uint32_t len);
+bool send_probe(struct monitor *m, enum probe_kind kind);
 
 /* ---- pages.c --------------------------------------------------------------------- */
 
 /* Serve the address of --listen-metrics, if there is one. Return false after reporting an error. */
 bool pages_open(struct gateway *f, struct runtime *rt);
-/* Answer the requests that wait for monitor_health(). */
+/* Answer the requests that wait for monitor_readiness(). */
 void pages_retry(struct gateway *f);
 void pages_close(struct gateway *f);
 

@@ -24,7 +24,7 @@ static void add_gateway(struct buf *text, struct gateway *f)
 	buf_printf(text, "\r\n# Replication\r\nrole:master\r\nconnected_slaves:0\r\n");
 	buf_printf(text, "\r\n# Cluster\r\ncluster_enabled:0\r\n");
 	buf_printf(text, "\r\n# PBFT\r\n");
-	add_number(text, "cluster_up", cluster_is_up(&f->outage));
+	add_number(text, "cluster_up", cluster_is_up(&f->monitor));
 	add_number(text, "view", stats.view);
 	add_number(text, "operations", stats.completed);
 	add_number(text, "unordered_reads", stats.reads);
@@ -77,7 +77,7 @@ static void answered(struct conn *c, const struct answer *a)
 
 void info_info(struct conn *c)
 {
-	if (outage_is_known(&c->gateway->outage)) {
+	if (cluster_is_down(&c->gateway->monitor)) {
 		answered(c, NULL);
 		return;
 	}

@@ -18,8 +18,8 @@ void local_ping(struct conn *c)
 
 	if (c->resp.argc > 2)
 		reply_error(c, "ERR wrong number of arguments for 'ping' command");
-	else if (outage_is_known(&c->gateway->outage))
-		reply_error(c, "MASTERDOWN %s", outage_explain(&c->gateway->outage));
+	else if (cluster_is_down(&c->gateway->monitor))
+		reply_error(c, "MASTERDOWN %s", monitor_explain(&c->gateway->monitor));
 	else if (command_arg(c, 1, &s, &len))
 		reply_bulk(c, s, len);
 	else

@@ -48,7 +48,7 @@ static int loop(struct gateway *f, struct runtime *rt)
 		}
 		pbft_client_poll(f->client, 0);
 		if (now_ns() >= tick_at) {
-			monitor_tick(f, now_ns());
+			monitor_tick(&f->monitor, !f->conns, now_ns());
 			tick_at = now_ns() + PROBE_INTERVAL;
 		}
 		pages_retry(f);
@@ -80,7 +80,9 @@ int main(int argc, char **argv)
 		f.timeout = rt.timeout;
 		f.epoll = rt.epoll;
 		f.conns_max = rt.conns_max;
-		f.outage = (struct outage){ .client = f.client, .id = rt.login.id, .service = "redis" };
+		f.monitor = (struct monitor){
+			.client = f.client, .id = rt.login.id, .service = "redis", .send = send_probe,
+		};
 		if (pages_open(&f, &rt))
 			ret = loop(&f, &rt);
 	}

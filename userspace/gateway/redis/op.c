@@ -50,14 +50,18 @@ static void begin(struct conn *c)
 	c->writes = false;
 	c->atomic = false;
 	c->optional = false;
-	c->needs_clock = false;
+	/* Who reads one key with an expiry time is likely to read more, so save the question. */
+	c->needs_clock = c->clock_asked_at && op_now() < c->clock_asked_at + NSEC_PER_SEC;
+	c->part_len = 0;
 }
 
 bool op_add(struct conn *c, const struct buf *command, bool writes)
 {
 	if (!c->n)
 		begin(c);
-	if (c->op.len + command->len > PBFT_OP_MAX)
+	/* Reads that do not fit in a datagram would be ordered. */
+	if (c->op.len + command->len >
+	    (c->n && !c->writes && !writes ? pbft_client_read_max(c->gateway->client) : PBFT_OP_MAX))
 		return false;
 	buf_add(&c->op, command->data, command->len);
 	c->writes |= writes;
@@ -95,38 +99,37 @@ static void failed(struct conn *c, const char *why)
 		reply_error(c, "%s", why);
 }
 
-static bool drop_commands(struct conn *c, uint32_t n)
+/* Return the bytes of the first @n commands of the operation, or of all if it has fewer. */
+static size_t commands_len(const struct conn *c, uint32_t n)
 {
+	const uint8_t *first = c->op.data + head_len(c), *s;
 	struct pbft_kv_reader r;
-	const uint8_t *s;
 	uint32_t argc, len;
 
-	pbft_kv_read_init(&r, c->op.data, c->op.len);
-	r.p += head_len(c);
-	for (c->n -= n; n; n--) {
-		if (pbft_kv_read_u32(&r, &argc))
-			return false;
-		while (argc--)
-			if (pbft_kv_read_string(&r, &s, &len))
-				return false;
-	}
-	len = r.p - c->op.data - head_len(c);
-	memmove(c->op.data + head_len(c), r.p, r.end - r.p);
-	c->op.len -= len;
-	return true;
+	pbft_kv_read_init(&r, first, c->op.len - head_len(c));
+	while (n-- && !pbft_kv_read_u32(&r, &argc))
+		while (argc-- && !pbft_kv_read_string(&r, &s, &len))
+			;
+	return r.p - first;
 }
 
+/*
+ * The replicas may reach a limit, and execute only the first commands. Then send the rest in parts
+ * of twice as many, so that no command goes through the log again and again.
+ */
 void op_answered(struct conn *c, const struct answer *a)
 {
+	size_t len;
+
 	buf_add(&c->out, a->data, a->len);
-	if (a->done < c->n && a->done && drop_commands(c, a->done))
-		/*
-		 * The replicas reached a per-operation limit and executed only the first commands,
-		 * so send the rest as a new operation.
-		 */
-		op_send(c, op_answered);
-	else
-		c->n = 0;
+	c->n = a->done ? c->n - a->done : 0;
+	if (!c->n)
+		return;
+	len = commands_len(c, a->done);
+	c->op.len -= len;
+	memmove(c->op.data + head_len(c), c->op.data + head_len(c) + len, c->op.len - head_len(c));
+	c->part_len = head_len(c) + commands_len(c, 2 * a->done);
+	op_send(c, op_answered);
 }
 
 static void not_redis(struct conn *c)
@@ -170,6 +173,7 @@ static void handle_result(struct conn *c, uint8_t status, const uint8_t *data, u
 	pbft_kv_read_init(&r, data, len);
 	if (status == PBFT_REFUSED && pbft_is_busy_text(data, len)) {
 		c->needs_clock = true;
+		c->clock_asked_at = op_now();
 		op_send(c, c->answer);
 	} else if (status == PBFT_REFUSED && c->has_clock && len && *data == PBFT_KV_INVALID) {
 		c->gateway->no_clock_until = op_now() + NSEC_PER_SEC;
@@ -201,7 +205,7 @@ static void done(void *arg, int err, uint8_t status, const void *result, uint32_
 		f->failed = same_client;
 	if (err == -ECANCELED)	/* the gateway is exiting */
 		return;
-	monitor_result(f, err, status, result, len);
+	note_result(f, c->writes, err, status, result, len);
 	latencies_add(&f->latencies, op_now() - c->since);
 	f->failures += !!err;
 	if (c->fd < 0) {
@@ -229,6 +233,7 @@ static int submit(struct conn *c)
 	struct gateway *f = c->gateway;
 	const bool wanted = c->writes || c->needs_clock;
 	const __le64 clock = cpu_to_le64(clock_ns(CLOCK_REALTIME) / NSEC_PER_MSEC);
+	const size_t len = c->part_len ?: c->op.len;
 	size_t skip;
 
 	c->has_clock = wanted && op_now() >= f->no_clock_until;
@@ -238,8 +243,7 @@ static int submit(struct conn *c)
 					       (c->atomic ? PBFT_REDIS_ATOMIC : 0) |
 					       (wanted ? 0 : PBFT_REDIS_MAY_ASK);
 	return (c->writes ? pbft_client_submit : pbft_client_read)(f->client, c->op.data + skip,
-								   c->op.len - skip, timeout_of(c),
-								   done, c);
+								   len - skip, timeout_of(c), done, c);
 }
 
 static void wait_for_slot(struct conn *c)

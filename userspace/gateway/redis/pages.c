@@ -12,7 +12,7 @@
 
 static void print_metrics(struct buf *out, const struct gateway *f)
 {
-	metrics_add_client(out, PREFIX, &f->outage);
+	metrics_add_client(out, PREFIX, &f->monitor);
 	metrics_add(out, PREFIX, "connections", f->conns, "Open client connections.");
 	metrics_add(out, PREFIX, "connections_refused_total", f->refused,
 		    "Connections beyond the limit.");
@@ -34,14 +34,14 @@ static const char *print_page(struct buf *out, struct gateway *f, const char *pa
 		return PBFT_HTTP_OK;
 	}
 	if (!strcmp(path, "/health") || !strcmp(path, "/readyz")) {
-		healthy = monitor_health(f);
+		healthy = monitor_readiness(&f->monitor);
 	} else if (strcmp(path, "/livez")) {
 		buf_printf(out, "See /metrics, /health, /readyz and /livez.\n");
 		return PBFT_HTTP_NOT_FOUND;
 	}
 	if (healthy < 0)
 		return NULL;
-	buf_printf(out, "%s\n", healthy ? "ok" : outage_explain(&f->outage));
+	buf_printf(out, "%s\n", healthy ? "ok" : monitor_explain(&f->monitor));
 	return healthy ? PBFT_HTTP_OK : PBFT_HTTP_UNAVAILABLE;
 }
 

@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "gateway.h"
-#include "gateway/common/startup.h"
 #include "lib/cli/cli.h"
 
 #define LIMIT_INTERVAL	(30 * NSEC_PER_SEC)
@@ -18,6 +17,7 @@ void gateway_init(struct gateway *g)
 	INIT_LIST_HEAD(&g->ready);
 	INIT_LIST_HEAD(&g->streams);
 	INIT_LIST_HEAD(&g->abandoned);
+	INIT_LIST_HEAD(&g->health_checks);
 }
 
 static void log_space(const struct gateway *g, bool was_full)
@@ -38,27 +38,43 @@ static void fail_streams(struct gateway *g, int err)
 				call_fail(call, err);
 }
 
-void monitor_result(struct gateway *g, int err, s64 revision)
+/* The clients of streams with etcd's option "require leader" can try another endpoint. */
+static void follow_state(struct gateway *g)
 {
-	if (outage_revoked(&g->outage, err))
+	if (g->monitor.state != g->state && g->monitor.state == CLUSTER_REVOKED_US)
 		fail_streams(g, -EKEYREVOKED);
-	if (err == -ESTALE && !g->outage.revoked)
+	else if (g->monitor.state != g->state && cluster_lacks_quorum(&g->monitor))
+		fail_streams(g, ERR_NO_LEADER);
+	g->state = g->monitor.state;
+}
+
+static void note(struct gateway *g, int err, s64 revision, bool ordered)
+{
+	if (err < 0)
+		monitor_failed(&g->monitor, err);
+	else if (err != ERR_TOO_MANY_REQUESTS)
+		monitor_answered(&g->monitor, ordered);
+	follow_state(g);
+	if (err == -ESTALE && !g->monitor.revoked)
 		g->failed = "another program uses the same client id";
-	if (err < 0 || err == ERR_TOO_MANY_REQUESTS)
-		return;
-	outage_answered(&g->outage, err == PBFT_MVCC_OTHER_SERVICE);
 	g->revision = max(g->revision, revision);
+}
+
+void note_result(struct gateway *g, int err, s64 revision)
+{
+	note(g, err, revision, false);
 }
 
 /*
  * STATUS tells every gateway that the store is full. Of a write that is large beside a small store,
  * we know only our own refusals.
  */
-void monitor_response(struct gateway *g, int err, const struct pbft_mvcc_response *res)
+void note_response(struct gateway *g, int err, const struct pbft_mvcc_response *res)
 {
 	const bool was_full = store_is_full(g);
 
-	monitor_result(g, err, res ? res->revision : 0);
+	note(g, err, res ? res->revision : 0,
+	     res && (res->type == PBFT_MVCC_PUT || res->type == PBFT_MVCC_DELETE));
 	if (err == PBFT_MVCC_NO_SPACE && !g->full) {
 		g->write_refused = true;
 		g->refused_size = 0;
@@ -79,16 +95,43 @@ static void forget_revisions(struct gateway *g)
 	memset(g->samples, 0, sizeof(g->samples));
 }
 
-static void probed(void *arg, int err, struct pbft_mvcc_response *res)
+static enum probe_result result_of(int err)
+{
+	if (err == PBFT_MVCC_OTHER_SERVICE)
+		return PROBE_WRONG_SERVICE;
+	return err < 0 ? PROBE_FAILED : PROBE_ANSWERED;
+}
+
+static void status_read(void *arg, int err, struct pbft_mvcc_response *res)
 {
 	struct gateway *g = arg;
 
-	g->outage.probing = false;
-	g->outage.revoked &= !res;
+	monitor_probed(&g->monitor, PROBE_READ, result_of(err));
 	if (res && res->revision < g->probed_revision)
 		forget_revisions(g);
-	monitor_response(g, err, res);
+	note_response(g, err, res);
 	pbft_mvcc_response_free(res);
+}
+
+static void none_renewed(void *arg, int err, struct pbft_mvcc_response *res)
+{
+	struct gateway *g = arg;
+
+	monitor_probed(&g->monitor, PROBE_ORDER, result_of(err));
+	note_response(g, err, res);
+	pbft_mvcc_response_free(res);
+}
+
+/* No lease has the id 0, and a refusal proves just as well that its renewal was ordered. */
+bool send_probe(struct monitor *m, enum probe_kind kind)
+{
+	static const struct pbft_mvcc_request renew_none = { .type = PBFT_MVCC_RENEW };
+	struct gateway *g = container_of(m, struct gateway, monitor);
+
+	if (kind == PROBE_ORDER)
+		return !pbft_mvcc_submit(g->mvcc, &renew_none, 0, none_renewed, g);
+	g->probed_revision = g->revision;
+	return !pbft_mvcc_submit(g->mvcc, &read_status, 0, status_read, g);
 }
 
 /* Other errors are harmless, such as that somebody else has already compacted to that revision. */
@@ -112,7 +155,8 @@ static void compact(struct gateway *g, u64 now)
 	s64 *oldest = &g->samples[g->n_samples % SAMPLES];
 	const struct pbft_mvcc_request rq = { .type = PBFT_MVCC_COMPACT, .revision = *oldest };
 
-	if (!g->retention || g->outage.no_quorum || now < g->sampled_at + g->retention / SAMPLES)
+	if (!g->retention || cluster_lacks_quorum(&g->monitor) ||
+	    now < g->sampled_at + g->retention / SAMPLES)
 		return;
 	if (*oldest > g->compacted && !pbft_mvcc_submit(g->mvcc, &rq, g->timeout, compacted, g))
 		g->compacted = *oldest;
@@ -138,25 +182,16 @@ static void notice_new_session(struct gateway *g)
 
 static void follow_limit(struct gateway *g, u64 now)
 {
-	if (now < g->limit_due || !g->outage.answered_at || g->outage.no_quorum)
+	if (now < g->limit_due || !g->monitor.answered_at || cluster_lacks_quorum(&g->monitor))
 		return;
 	g->limit = pbft_client_store_limit(g->client) ?: g->limit;
 	g->limit_due = now + (g->limit ? LIMIT_INTERVAL : PROBE_INTERVAL);
 }
 
-void monitor_tick(struct gateway *g, u64 now)
+void background_tick(struct gateway *g, u64 now)
 {
-	const u64 interval = g->n_conns || g->retention ? PROBE_INTERVAL : IDLE_PROBE_INTERVAL;
-	struct outage *o = &g->outage;
-
-	/* The clients of streams with etcd's option "require leader" can try another endpoint. */
-	if (outage_begins(o, now))
-		fail_streams(g, ERR_NO_LEADER);
-	if (!o->probing && (!o->probed_at || now > o->probed_at + interval)) {
-		o->probing = !pbft_mvcc_submit(g->mvcc, &read_status, 0, probed, g);
-		o->probed_at = now;
-		g->probed_revision = g->revision;
-	}
+	monitor_tick(&g->monitor, !g->n_conns && !g->retention, now);
+	follow_state(g);
 	notice_new_session(g);
 	follow_limit(g, now);
 	compact(g, now);
