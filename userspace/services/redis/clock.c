@@ -35,6 +35,7 @@ int redis_set_times(struct redis *r, u64 clock)
 	struct clocks c;
 	int err;
 
+	r->clock = clock;
 	r->now = batch;
 	r->passed = batch;
 	r->latest = batch;
@@ -76,11 +77,23 @@ int redis_count_clock(struct redis *r, const struct pbft_ballot *b)
 				offsetof(struct clocks, vote) + b->voters->n * sizeof(*c.vote));
 }
 
+/*
+ * An unordered read knows only the time of the last batch, which may be long past. So it needs the
+ * gateway's clock too, and answers only while the key exists by both.
+ */
+static int check_read(struct redis *r, u64 expire)
+{
+	if (r->exact && r->may_ask)
+		return redis_stop(r, REDIS_BUSY);
+	return r->clock && max(r->op->st->head.time / NSEC_PER_MSEC, r->clock) <= expire ?
+	       0 : redis_stop(r, REDIS_ORDER);
+}
+
 int redis_has_ended(struct redis *r, u64 expire, bool *ended)
 {
-	*ended = expire && r->now > expire;
+	*ended = expire && !r->op->read && r->now > expire;
 	if (expire && r->op->read)
-		return redis_stop(r, REDIS_ORDER);
+		return check_read(r, expire);
 	if (expire && !*ended && r->may_ask && batch_time(r) > expire)
 		return redis_stop(r, REDIS_BUSY);
 	return 0;

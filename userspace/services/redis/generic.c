@@ -248,6 +248,8 @@ static int reply_expire(struct redis *r, u64 unit, bool from_now)
 		return ret;
 	if (!k.expire)
 		return redis_reply_int(r, k.exists ? -1 : -2);
+	if (from_now && r->op->read)
+		return redis_stop(r, REDIS_ORDER);
 	if (from_now)
 		k.expire -= min(k.expire, r->ttl_from);
 	return redis_reply_int(r, (k.expire + unit / 2) / unit);

@@ -344,40 +344,105 @@ int redis_cmd_linsert(struct redis *r)
 	if (ret || at == k.size)
 		return ret ?: redis_reply_int(r, k.exists ? -1 : 0);
 	at += !before;
-	for (i = k.size++; !ret && i > at; i--)
-		ret = copy(r, &k, i - 1, &k, i);
+	/* Cluster version 7 moves the shorter side. */
+	if (r->exact && at < k.size / 2) {
+		k.first--;
+		for (i = 0; !ret && i < at; i++)
+			ret = copy(r, &k, i + 1, &k, i);
+	} else {
+		for (i = k.size; !ret && i > at; i--)
+			ret = copy(r, &k, i - 1, &k, i);
+	}
+	k.size++;
 	return ret ?: put(r, &k, at, r->argv[4]) ?: redis_save(r, &k) ?: redis_reply_int(r, k.size);
 }
 
-/*
- * Remove matching elements, and shift the others to close the gaps. A negative count argument makes
- * the scan start from the right.
- */
+/* The @count elements at one end of a list. */
+struct end_part {
+	bool left;
+	u64 count;
+};
+
+/* Return the index of the element that has @distance others between itself and that end. */
+static u64 index_from(const struct redis_key *k, bool left, u64 distance)
+{
+	return left ? distance : k->size - 1 - distance;
+}
+
+/* Walk through @part towards its end, remove up to @most matches, and move the others inwards. */
+static int remove_matches(struct redis *r, struct redis_key *k, struct end_part part, u64 most, u64 *gone)
+{
+	u8 value[PBFT_KV_VALUE_MAX];
+	struct redis_str v;
+	int ret = 0;
+
+	while (!ret && part.count--) {
+		const u64 from = index_from(k, part.left, part.count);
+		const u64 to = index_from(k, part.left, part.count + *gone);
+
+		ret = get(r, k, from, &v);
+		if (!ret && *gone < most && same(v, r->argv[3]))
+			++*gone;
+		else if (!ret && *gone && r->exact)
+			ret = put(r, k, to, (struct redis_str){ memcpy(value, v.s, v.len), v.len });
+		else if (!ret && *gone)
+			ret = copy(r, k, from, k, to);	/* whose second read counts as work */
+	}
+	return ret || !*gone ? ret : remove_from_end(r, k, part.left, *gone) ?: redis_save(r, k);
+}
+
+/* Find the distances of the first and the last of up to @most matches from one end. */
+static int find_matches(struct redis *r, const struct redis_key *k, bool left, u64 most, u64 *first,
+			u64 *last)
+{
+	struct redis_str v;
+	int ret = 0;
+
+	*first = k->size;
+	for (u64 i = 0; !ret && most && i < k->size; i++) {
+		ret = get(r, k, index_from(k, left, i), &v);
+		if (ret || !same(v, r->argv[3]))
+			continue;
+		*first = min(*first, i);
+		*last = i;
+		most--;
+	}
+	return ret;
+}
+
+/* Find the shortest part that has the matches to remove. @count is that of LREM. */
+static int find_part(struct redis *r, const struct redis_key *k, s64 count, u64 most, struct end_part *part)
+{
+	const bool left = count >= 0;
+	u64 first, last = 0, from_far;
+	int ret = find_matches(r, k, left, count ? most : 1, &first, &last);
+
+	if (!ret && !count && first < k->size) {
+		ret = find_matches(r, k, !left, 1, &from_far, &last);
+		last = k->size - 1 - from_far;
+	}
+	if (first < k->size && last + 1 < k->size - first)
+		*part = (struct end_part){ left, last + 1 };
+	else
+		*part = (struct end_part){ !left, k->size - first };
+	return ret;
+}
+
+/* A negative count makes the search start from the right. */
 int redis_cmd_lrem(struct redis *r)
 {
 	struct redis_key k;
-	struct redis_str v;
-	u64 i, gone = 0, most;
+	struct end_part part;
+	u64 gone = 0, most;
 	s64 count;
-	bool left;
 	int ret = redis_integer_arg(r, 2, &count) ?: find_list(r, 1, &k);
 
 	if (ret)
 		return ret;
-	left = count >= 0;
-	most = count ? left ? (u64)count : -(u64)count : k.size;
-	for (i = 0; !ret && i < k.size; i++) {
-		const u64 from = left ? i : k.size - 1 - i;
-
-		ret = get(r, &k, from, &v);
-		if (!ret && gone < most && same(v, r->argv[3]))
-			gone++;
-		else if (!ret && gone)
-			ret = copy(r, &k, from, &k, left ? from - gone : from + gone);
-	}
-	if (!ret && gone)
-		ret = remove_from_end(r, &k, !left, gone) ?: redis_save(r, &k);
-	return ret ?: redis_reply_int(r, gone);
+	most = count > 0 ? (u64)count : count ? -(u64)count : k.size;
+	part = (struct end_part){ count < 0, k.size };
+	ret = r->exact ? find_part(r, &k, count, most, &part) : 0;
+	return ret ?: remove_matches(r, &k, part, most, &gone) ?: redis_reply_int(r, gone);
 }
 
 struct find {

@@ -58,6 +58,7 @@ struct redis {
 	u64 passed;		/* the same for any key */
 	u64 latest;		/* a new time to live counts from here */
 	u64 ttl_from;		/* TTL counts from here */
+	u64 clock;		/* the gateway's, in ms; 0: the operation has none */
 	bool may_ask;		/* the operation has PBFT_REDIS_MAY_ASK */
 	u64 uncounted;		/* the id of a hash that a command could not count to its end */
 	bool resp3;
