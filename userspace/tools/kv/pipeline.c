@@ -4,6 +4,7 @@
  * they arrive, and shows the progress on a terminal.
  */
 #include <errno.h>
+#include <search.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -12,13 +13,14 @@
 
 #define PROGRESS_NS	100000000ull
 #define OUTSTANDING_BYTES	(4 << 20)
+/* libpbft puts up to 64 requests of mvcc into one operation, and keeps many of those outstanding. */
+#define OUTSTANDING_MVCC	2048
 
-static struct pending items[PBFT_CLIENT_WINDOW];
-
-static void drop_value(struct pending *item)
+static int compare_keys(const void *a, const void *b)
 {
-	free(item->value);
-	item->value = NULL;
+	const struct pending *x = a, *y = b;
+
+	return x->klen != y->klen ? (int)x->klen - (int)y->klen : memcmp(x->key, y->key, x->klen);
 }
 
 /* @status is an exit status, whose cause has been reported. */
@@ -30,9 +32,11 @@ static void finish(struct pending *item, int status, const struct pbft_slice *fo
 		p->done++;
 	else
 		p->status = p->status ?: status ?: EXIT_CLUSTER;
-	drop_value(item);
-	item->busy = false;
+	if (p->keys)
+		tdelete(item, &p->keys, compare_keys);
+	p->bytes -= item->klen + item->vlen;
 	p->busy--;
+	free(item);
 }
 
 /* Report only the first failure, because the outstanding operations usually share its cause. */
@@ -94,7 +98,8 @@ static int submit_plain(struct pending *item)
 	if (len < 0)
 		return len;
 	if (!t->open)
-		return pbft_client_submit(t->client, op, len, t->timeout, plain_done, item);
+		return (item->p->stores ? pbft_client_submit : pbft_client_read)(t->client, op, len,
+										 t->timeout, plain_done, item);
 	call_open(item, op, len);
 	return 0;
 }
@@ -112,57 +117,40 @@ static void mvcc_done(void *arg, int err, struct pbft_mvcc_response *res)
 	pbft_mvcc_response_free(res);
 }
 
-/* Requests of mvcc may overtake each other, but the last record of a key must win. */
-static bool must_wait(const struct pending *item)
-{
-	size_t bytes = 0;
-
-	for (const struct pending *other = items; other < items + ARRAY_SIZE(items); other++) {
-		if (!other->busy || other == item)
-			continue;
-		if (other->klen == item->klen && !memcmp(other->key, item->key, item->klen))
-			return true;
-		bytes += other->vlen;
-	}
-	return bytes > OUTSTANDING_BYTES;
-}
-
 static int submit_mvcc(struct pending *item)
 {
-	const struct pipeline *p = item->p;
+	struct pipeline *p = item->p;
 	const struct pbft_mvcc_request rq = {
 		.type = p->stores ? PBFT_MVCC_PUT : PBFT_MVCC_RANGE,
 		.key = { item->key, item->klen }, .value = { item->value, p->stores ? item->vlen : 0 },
 	};
 
-	return must_wait(item) ? -EAGAIN :
-	       pbft_mvcc_submit(p->tool->mvcc, &rq, p->tool->timeout, mvcc_done, item);
+	/* Requests of mvcc may overtake each other, but the last record of a key must win. */
+	if (p->stores) {
+		struct pending **first = tsearch(item, &p->keys, compare_keys);
+
+		if (!first || *first != item)
+			return first ? -EAGAIN : -ENOMEM;
+	}
+	return pbft_mvcc_submit(p->tool->mvcc, &rq, p->tool->timeout, mvcc_done, item);
 }
 
 /* ---- the loop ---------------------------------------------------------------------------- */
 
-/* Read the next record into a free item, of which there must be one. */
 static struct pending *read_item(struct pipeline *p)
 {
-	struct pending *item = items;
+	struct pending *item;
 	struct record r;
 
 	if (!p->read(p, &r))
 		return NULL;
-	while (item->busy)
-		item++;
-	item->value = malloc(r.vlen ?: 1);
-	if (!item->value) {
+	item = malloc(sizeof(*item) + r.klen + r.vlen);
+	if (!item) {
 		report_error("out of memory");
 		return NULL;
 	}
-	item->p = p;
-	item->number = p->next + 1;
-	item->busy = true;
-	item->klen = r.klen;
-	item->vlen = r.vlen;
-	memcpy(item->key, r.key, r.klen);
-	memcpy(item->value, r.value, r.vlen);
+	*item = (struct pending){ p, p->next + 1, r.klen, r.vlen, item->key + r.klen };
+	memcpy(mempcpy(item->key, r.key, r.klen), r.value, r.vlen);
 	return item;
 }
 
@@ -172,7 +160,8 @@ static bool submit(struct pipeline *p)
 	struct pending *item;
 	int ret;
 
-	if (p->busy == ARRAY_SIZE(items) || p->next == p->total || p->status)
+	if (p->busy == (p->needs_mvcc ? OUTSTANDING_MVCC : p->choosing ? 1 : PBFT_CLIENT_WINDOW) ||
+	    p->bytes > OUTSTANDING_BYTES || p->next == p->total || p->status)
 		return false;
 	item = p->waiting ?: read_item(p);
 	if (!item) {
@@ -180,18 +169,30 @@ static bool submit(struct pipeline *p)
 		return false;
 	}
 	p->busy++;
+	p->bytes += item->klen + item->vlen;
 	ret = p->needs_mvcc ? submit_mvcc(item) : submit_plain(item);
 	p->waiting = ret == -EAGAIN ? item : NULL;
-	if (p->waiting)
+	if (p->waiting) {
 		p->busy--;
-	else if (ret)
+		p->bytes -= item->klen + item->vlen;
+	} else if (ret) {
 		fail(item, pbft_mvcc_strerror(ret));
-	else
+	} else {
 		p->next++;
-	/* The library has its own copy of a value that is being stored. */
-	if (!ret && p->stores)
-		drop_value(item);
+	}
 	return !ret && !p->tool->open;
+}
+
+/*
+ * A long file begins with one operation of the plain store, which any service takes, and which reports
+ * an outage. The rest goes much faster as requests of mvcc, if the cluster has that.
+ */
+static void choose_service(struct pipeline *p)
+{
+	if (!p->choosing || !p->done)
+		return;
+	p->choosing = false;
+	p->needs_mvcc = may_run_mvcc(p->tool);
 }
 
 static void show(const struct pipeline *p, u64 since, bool last)
@@ -210,8 +211,10 @@ int pipeline_run(struct pipeline *p)
 	bool watched = !p->tool->quiet && !wants_json && isatty(STDERR_FILENO);
 	u64 start = now_ns(), shown = 0;
 
+	p->choosing = !p->needs_mvcc && p->total > 4 * PBFT_CLIENT_WINDOW;
 	/* After a failure, still collect the results of outstanding operations. */
 	while ((p->next < p->total && !p->status) || p->busy) {
+		choose_service(p);
 		while (submit(p))
 			;
 		if (p->needs_mvcc)
@@ -225,5 +228,6 @@ int pipeline_run(struct pipeline *p)
 	}
 	if (watched)
 		show(p, start, true);
+	free(p->waiting);
 	return p->status;
 }

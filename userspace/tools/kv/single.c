@@ -283,12 +283,13 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 			  t->nul ? DUMP_PAIRS : DUMP_LINES);
 	/* Stop if the output fails. main() reports that error. */
 	while (good && page.more && pbft_output_ok()) {
+		/* The first page is of no use if the service is mvcc, so it has only one record. */
 		len = pbft_kv_list(op, sizeof(op), prefix, strlen(prefix), last, last_len,
-				   PAGE_RECORDS);
+				   last_len ? PAGE_RECORDS : 1);
 		a = (struct answer){ .needs_mvcc = require_mvcc(t, len, prefix) };
 		if (!a.needs_mvcc && !encoded(t, len))
 			return EXIT_USAGE;
-		good = !a.needs_mvcc && ask(t, len, &a);
+		good = !a.needs_mvcc && ask_by(pbft_client_call_read, t, len, &a);
 		/* Unlike LIST, mvcc's ranges are of one revision, and show the keys' leases. */
 		if (!last_len && (a.needs_mvcc || (good && may_run_mvcc(t)))) {
 			free(a.data);

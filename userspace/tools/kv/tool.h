@@ -80,17 +80,15 @@ void print_value(const struct tool *t, const char *name, const void *data, u32 l
 struct pending {
 	struct pipeline *p;
 	u64 number;
-	bool busy;
-	u8 key[PBFT_MVCC_LONG_KEY_MAX];
-	u32 klen;
-	u8 *value;
-	u32 vlen;
+	u32 klen, vlen;
+	const u8 *value;	/* it follows the key */
+	u8 key[];
 };
 
 struct pipeline {
 	struct tool *tool;
 	bool stores;		/* put the records; otherwise get their keys */
-	bool needs_mvcc;	/* as in struct records */
+	bool needs_mvcc;	/* as in struct records; pipeline_run() may also set it */
 	u64 total;
 	void *arg;
 	/* Read the next record. Return false after reporting an error. */
@@ -100,9 +98,12 @@ struct pipeline {
 	 * NULL. Return false to stop.
 	 */
 	bool (*result)(struct pipeline *p, const struct pending *item, const struct pbft_slice *found);
+	bool choosing;			/* whether to set @needs_mvcc is not decided yet */
 	u64 next, done;
 	struct pending *waiting;	/* it has been read, but cannot be submitted yet */
 	u32 busy;			/* the number of outstanding operations */
+	size_t bytes;			/* of their records */
+	void *keys;			/* those being stored on mvcc, in a tree of tsearch(3) */
 	int status;
 };
 

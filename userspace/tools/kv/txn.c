@@ -227,16 +227,14 @@ static bool parse(struct parser *p, char *text, size_t len)
 
 static ssize_t read_text(const char *path, char *text)
 {
-	const char *wrong;
-	struct input in;
-	ssize_t len = -1;
+	FILE *f = strcmp(path, "-") ? fopen(path, "re") : stdin;
+	const size_t len = f ? fread(text, 1, TEXT_MAX + 1, f) : 0;
+	const char *wrong = !f || ferror(f) ? strerror(errno) : NULL;
 
-	if (input_open(&in, path))
-		len = input_head(&in, (u8 *)text, TEXT_MAX + 1);
-	input_close(&in);
-	if (len < 0)
-		return -1;
-	wrong = len > TEXT_MAX ? pbft_mvcc_strerror(PBFT_MVCC_TOO_LARGE) : pbft_text_plain(text, len);
+	if (f && f != stdin)
+		fclose(f);
+	wrong = wrong ?: len > TEXT_MAX ? pbft_mvcc_strerror(PBFT_MVCC_TOO_LARGE) :
+					  pbft_text_plain(text, len);
 	if (wrong)
 		report_error("%s: %s", path, wrong);
 	return wrong ? -1 : (ssize_t)strlen(text);
