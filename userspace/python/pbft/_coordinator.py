@@ -166,9 +166,9 @@ class WatchState(Subscription):
             self.error.revision = update.compacted
         if update.created:
             self.created_at = update.revision
-        for i in range(update.n_events):
-            self.events.append(c.event(update.events[i]))
-            self.size += update.events[i].kv.value.len + update.events[i].prev.value.len
+        events, size = c.events(update)
+        self.events.extend(events)
+        self.size += size
         if len(self.events) >= _QUEUE_EVENTS or self.size >= _QUEUE_BYTES:
             self.owner.call("watch_pause", self.handle, True)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import struct
 from collections.abc import Sequence
 from ctypes import POINTER, Structure, c_bool, c_char_p, c_int64, c_size_t, c_uint32, c_uint64
 from operator import index
@@ -147,7 +148,20 @@ def result(response: Response) -> mvcc.Result:
         [result(response.responses[i]) for i in range(response.n_responses)])
 
 
-def event(source: Event) -> mvcc.Event:
-    record = _record(source.kv)
-    return mvcc.Event(record.key, record.mod_revision, record if record.version else None,
-                      _record(source.prev) if source.prev.version else None)
+# A struct pbft_mvcc_kv. Unpacking a whole array is much faster than reading each field by ctypes.
+_KEY_VALUE = struct.Struct("PNPNqqqqQ")
+
+
+def events(update: Update) -> tuple[list[mvcc.Event], int]:
+    """Return the events of the update, and the bytes of their values."""
+    found, size, string_at = [], 0, ctypes.string_at
+    raw = string_at(update.events, update.n_events * ctypes.sizeof(Event))
+    halves = _KEY_VALUE.iter_unpack(raw)
+    for now, before in zip(halves, halves):
+        key = string_at(now[0], now[1])
+        record, previous = [
+            mvcc.Record(key, string_at(kv[2], kv[3]) if kv[3] else b"", kv[4], kv[5], kv[6], kv[7])
+            if kv[6] else None for kv in (now, before)]
+        found.append(mvcc.Event(key, now[5], record, previous))
+        size += now[3] + before[3]
+    return found, size

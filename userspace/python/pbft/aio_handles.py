@@ -31,9 +31,12 @@ class AsyncWatch:
 
     async def next(self, timeout: Optional[float] = None) -> Optional[Event]:
         """Return the next event, or None if there is none within timeout seconds."""
-        await self.__aenter__()
-        end, events = deadline(timeout), self._state.events
-        while await self._client._drive_always(self._state.wait_for_event(end)):
+        state = self._state
+        if not state.created_at:
+            await self.__aenter__()
+        end, events = deadline(timeout), state.events
+        while ((events and state.lasts)
+               or await self._client._drive_always(state.wait_for_event(end))):
             if events:
                 event = events[0]
                 del events[0]

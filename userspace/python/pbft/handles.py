@@ -31,8 +31,9 @@ class Watch:
 
     def next(self, timeout: Optional[float] = None) -> Optional[Event]:
         """Return the next event, or None if there is none within timeout seconds."""
-        end, events = deadline(timeout), self._state.events
-        while self._client._drive(lambda _: self._state.wait_for_event(end)):
+        state = self._state
+        end, events = deadline(timeout), state.events
+        while (events and state.lasts) or self._client._drive(lambda _: state.wait_for_event(end)):
             # Python runs handlers and other threads only at calls and at the end of a loop.
             if events:
                 event = events[0]
