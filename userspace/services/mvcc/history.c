@@ -76,6 +76,7 @@ int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 	e->piece = mvcc_get_bytes(&r, mvcc_inline_bytes(e->key, e->v.vlen));
 	e->author = mvcc_get_bytes(&r, min_t(size_t, r.left, MVCC_AUTHOR_MAX));
 	if (!mvcc_get_done(&r) || e->key.len > PBFT_MVCC_LONG_KEY_MAX ||
+	    !mvcc_decode_author(&(struct mvcc_author){}, e->author) ||
 	    !mvcc_before(e->prev, e->v.pos) || !mvcc_before(e->jump, e->v.pos))
 		return mvcc_damaged(m);
 	return 0;
