@@ -18,7 +18,7 @@ struct pbft_answer {
 	u64 space_until;
 	struct pbft_read read;
 	u64 since;
-	bool stream;
+	bool stream, rested;
 	/*
 	 * The read cache's tags for the parts of the state that the read depends on, or that the
 	 * batch has changed. All zero if the daemon gave none.

@@ -478,6 +478,8 @@ struct pbft_nl_request {
  * tentative execution goes on nevertheless. Older modules ignore this flag.
  */
 #define PBFT_RF_STREAM		(1U << 1)
+/* In READ_DONE: the READ has waited for its role's share. Older modules ignore this flag. */
+#define PBFT_RF_RESTED		(1U << 2)
 
 /*
  * If BIND's reply has PBFT_A_COSTS, the bits of a result's status from this one on may hold the

@@ -130,6 +130,7 @@ struct pbft_reply {
 } __packed __aligned(8);
 
 #define PBFT_REPLY_TENTATIVE	0x01
+#define PBFT_READ_REPLY_RESTED	0x01	/* see struct pbft_read_answer */
 #define PBFT_REPLY_DIGEST_ONLY	0x02	/* pace.h describes the remaining bits */
 /* Every replica sends a result of up to this many bytes in full, not only its digest. */
 #define PBFT_REPLY_INLINE	64

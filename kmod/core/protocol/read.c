@@ -184,6 +184,7 @@ static struct pbft_buf *build_reply(struct pbft_core *c, const struct pbft_clien
 		return NULL;
 	m = (void *)buf->data;
 	m->hdr.type = PBFT_READ_REPLY;
+	m->flags |= ans->rested ? PBFT_READ_REPLY_RESTED : 0;
 	m->same = cpu_to_le16(min_t(u64, seq - ans->since, U16_MAX));
 	if (pbft_reply_wanted(c, r->replier, res->len) < res->len) {
 		m->flags |= PBFT_REPLY_DIGEST_ONLY;

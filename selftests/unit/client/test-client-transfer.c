@@ -32,6 +32,8 @@ struct link {
 	u32 mbit, queue, loss_percent;
 	u64 further[FAKE_N];	/* the additional round trip of each replica */
 	enum fault fault;	/* of the replica FAULTY */
+	u64 rest;		/* each replica waits so long after each read */
+	u32 marking;		/* the replicas that say so in their replies */
 };
 
 struct datagram {
@@ -51,7 +53,7 @@ static struct pbft_client *client;
 static struct link path;
 static struct list_head to_link, to_client;
 static struct totals out;
-static u64 link_free_at, batch, small_sent_at;
+static u64 link_free_at, batch, small_sent_at, rests_until[FAKE_N];
 static u32 outstanding, lost_once;
 static u8 result[PIECE];
 static unsigned int seed;
@@ -107,8 +109,10 @@ static void run_link(void)
 static void send_reply(u32 replica, u8 *msg, u32 len, enum fault fault, bool repeated)
 {
 	const u32 count = pbft_frag_count(fk.cluster.mtu, len), burst = rand_r(&seed);
-	u64 due = fake_now + path.round_trip + path.further[replica];
+	const u64 executed = max(fake_now, rests_until[replica]);
+	u64 due = executed + path.round_trip + path.further[replica];
 
+	rests_until[replica] = executed + path.rest;
 	due += fault == LATE && count > 1 ? 25 * MS : fault == ERRATIC && batch % 256 > 32 ? 25 * MS : 0;
 	for (u32 i = 0; i < (fault == BABBLES && count > 1 ? 1000 : count); i++) {
 		struct datagram *d;
@@ -162,6 +166,8 @@ static void serve_read(u32 replica, const struct pbft_request *req)
 		.same = cpu_to_le16(U16_MAX), .session = req->session, .t = req->hdr.seq,
 		.result_digest = digest, .result_len = cpu_to_le32(len), .full_len = cpu_to_le32(full),
 	};
+	if (path.marking & BIT(replica) && rests_until[replica] > fake_now)
+		m->flags |= PBFT_READ_REPLY_RESTED;
 	pbft_wire_header(&m->hdr, &fk.wire, PBFT_READ_REPLY, sizeof(*m) + len, replica, 0, ++batch);
 	memcpy(m->result, result, len);
 	if (fault == FORGES && len) {
@@ -323,6 +329,19 @@ static void test_faulty(void)
 	   "a replier that keeps sending one fragment does not hold back the repetition of lost digests");
 }
 
+static void test_shares(void)
+{
+	struct link link = { MS, 1000, 4 * MB, .rest = 10 * MS, .marking = BIT(FAKE_N) - 1 };
+	struct totals o = transfer(link, 1, 8 * MB);
+
+	ok(!o.wrong && !o.ordered && !o.repeats && o.least_window >= 4 * PIECE,
+	   "a wait for a share neither narrows the window (%u) nor repeats reads (%u)",
+	   o.least_window, o.repeats);
+	link.marking = BIT(FAULTY);
+	ok(transfer(link, 1, 8 * MB).least_window < 4 * PIECE,
+	   "one replica cannot pass congestion off as such a wait");
+}
+
 int main(void)
 {
 	seed = atoi(getenv("SEED") ?: "0") ?: getpid();
@@ -335,5 +354,6 @@ int main(void)
 	test_links();
 	test_distances();
 	test_faulty();
+	test_shares();
 	return done_testing();
 }

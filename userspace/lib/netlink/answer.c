@@ -225,7 +225,8 @@ int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 {
 	const struct pbft_nl_request req = {
 		.client = read->client, .session = read->session, .t = read->t,
-		.flags = (read->owed ? PBFT_RF_STORED : 0) | (ans->stream ? PBFT_RF_STREAM : 0),
+		.flags = (read->owed ? PBFT_RF_STORED : 0) | (ans->stream ? PBFT_RF_STREAM : 0) |
+			 (ans->rested ? PBFT_RF_RESTED : 0),
 	};
 	const u32 op_len = hints && hints->tags ? read->op_len : 0;
 	struct writer w;

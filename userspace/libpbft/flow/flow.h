@@ -121,6 +121,7 @@ struct flow {
 	u64 read_all_at;	/* when a read was last sent to all replicas */
 	/* Send reads to all replicas until this time, because @read_quorum was slow. */
 	u64 read_all_until;
+	u64 resting;		/* the replicas whose latest READ-REPLY has waited for a share */
 	u64 read_rtt;		/* smoothed round-trip time of reads that were sent to all */
 	/*
 	 * The last committed batch, according to the replies to the last long poll (a read whose
@@ -212,6 +213,12 @@ static inline bool has_free_read(const struct flow *f)
 static inline u64 read_round_trip(const struct flow *f)
 {
 	return f->read_rtt ?: f->session->round_trip;
+}
+
+/* Does a correct replica say that reads wait for their role's share? */
+static inline bool reads_rest(const struct flow *f)
+{
+	return f->resting && pbft_has_honest(&f->accept->voters, f->resting);
 }
 
 static inline bool flow_waits(const struct flow *f)

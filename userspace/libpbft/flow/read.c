@@ -131,7 +131,7 @@ void pbft_read_voted(struct flow *f, struct slot *s, u64 now, struct outcome *o)
 	if (s->state != SLOT_SENT)
 		return;
 	if (t.agreed && !s->read.agreed_at) {
-		if (s->read.repeats == s->read.unanswered)
+		if (s->read.repeats == s->read.unanswered && !reads_rest(f))
 			record_quorum(f, s, t.agreeing, now);
 		s->read.agreed_at = now;
 	}

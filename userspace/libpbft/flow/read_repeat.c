@@ -281,13 +281,16 @@ static bool quorum_overdue(struct flow *f, struct slot *s, const struct read_tal
 
 /*
  * Return the earliest time to repeat a read. Its replies are not lost but queued while those of a read
- * that was sent no later still arrive. And repetitions must not exceed the window either.
+ * that was sent no later still arrive. And repetitions must not exceed the window either. A
+ * read that waits for its role's share has as much time as a long poll.
  */
 static u64 earliest_repeat(const struct flow *f, const struct slot *s, u64 now)
 {
 	const bool burst_ended = s->read.fragments_since && is_body_due(s, now);
 	const u64 at = is_bulk(s) ? f->bulk.repeat_at : 0;
 
+	if (!burst_ended && reads_rest(f))
+		return max(at, s->last_sent + f->cluster->cfg.t_base * 3 / 4);
 	if (burst_ended || f->flowing_sent > s->last_sent)
 		return at;
 	return max(at, f->flowing_at + FRAGMENT_WAIT);

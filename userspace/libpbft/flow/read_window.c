@@ -51,7 +51,7 @@ static u64 queued(struct flow *f, const struct slot *s)
 		const u64 took = s->ballot.votes[i].received_at - s->first_sent;
 		struct replier *p = &f->peers[i];
 
-		if (!s->ballot.votes[i].given)
+		if (!s->ballot.votes[i].given || f->resting & BIT_ULL(i))
 			continue;
 		p->quickest = min(p->quickest ?: f->session->round_trip, took);
 		if (!s->read.beside && f->reading_bulk == 1)
@@ -63,7 +63,8 @@ static u64 queued(struct flow *f, const struct slot *s)
 
 /*
  * In one round trip, the window halves if the replies queue. If they do not, and at least half of it is
- * in use, it doubles, or above the threshold grows by a sixteenth.
+ * in use, it doubles, or above the threshold grows by a sixteenth. Reads that wait for a share gain
+ * nothing from a large window, and the replicas would drop those at the end of their queue.
  */
 static void adjust_window(struct flow *f, const struct slot *s, u32 len)
 {
@@ -71,6 +72,8 @@ static void adjust_window(struct flow *f, const struct slot *s, u32 len)
 
 	if (pbft_has_honest(&f->accept->voters, queued(f, s)))
 		w->bytes = max_t(s32, w->bytes - len / 2, WINDOW_MIN);
+	else if (reads_rest(f))
+		w->bytes = max_t(s32, w->bytes - len, min_t(u32, w->bytes, WINDOW_START));
 	else if (2 * (s->read.beside + 1) * len >= w->bytes)
 		w->bytes = min(w->bytes + (w->bytes < w->threshold ? len : len / 16), window_max(f));
 }

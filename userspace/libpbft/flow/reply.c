@@ -161,12 +161,18 @@ void pbft_flow_reply_begun(struct flow *f, u64 now)
 
 /* ---- reads ----------------------------------------------------------------------------- */
 
+static u64 resting_after(const struct flow *f, const struct pbft_reply *m, u32 sender)
+{
+	return (f->resting & ~BIT_ULL(sender)) | (u64)!!(m->flags & PBFT_READ_REPLY_RESTED) << sender;
+}
+
 /* Take an authentic reply to the read in @s. */
 static bool take_read_reply(struct flow *f, struct slot *s, const struct pbft_reply *m,
 			    const struct pbft_head *head, bool mixed, u64 now, struct outcome *o)
 {
 	if (!is_valid(f, s, m, head, mixed, now))
 		return false;
+	f->resting = resting_after(f, m, head->sender);
 	pbft_ballot_add(f->accept, &s->ballot, m, head->sender, now);
 	pbft_read_voted(f, s, now, o);
 	return true;
@@ -189,6 +195,10 @@ bool pbft_flow_read_reply(struct flow *f, const struct pbft_reply *m, const stru
 		if (answers_read(f, s, m))
 			return pbft_channel_authentic(f->channel, m, head, now) &&
 			       take_read_reply(f, s, m, head, false, now, o);
+	/* The replica that rests longest is in no quorum, so its late replies count too. */
+	if (resting_after(f, m, head->sender) != f->resting &&
+	    pbft_channel_authentic(f->channel, m, head, now))
+		f->resting ^= BIT_ULL(head->sender);
 	return handle_late_reply(f, m, head, now);
 }
 
