@@ -164,6 +164,7 @@ static u32 answer_read(u64 t, const struct pbft_result *res)
 		if (p->t != t)
 			continue;
 		client.flow.batch = direct.st->head.seq;
+		direct.read_bytes += res ? res->len : 0;
 		if (res)
 			finish(p, 0, res->status, res->data, res->len);
 		else if (p->packed)
@@ -316,6 +317,7 @@ void direct_open(u64 limit)
 	};
 	pbft_voters_init(&voters, &cluster.cfg);
 	client = (struct pbft_client){ .transport = &transport, .channel.cluster = &cluster };
+	client.accept.read_only = true;
 	pbft_flow_init(&client.flow);
 	direct.client = &client;
 	open_store(limit);

@@ -27,6 +27,7 @@ struct direct {
 	bool order_reads;	/* order reads like writes, as if the setting ReadOnly were off */
 	bool reads_fail;	/* the replicas do not agree on any unordered read */
 	u64 ordered, reads;	/* the client's ordered operations and unordered reads so far */
+	u64 read_bytes;		/* of the results of those reads */
 	u64 packed_reads;	/* how many of @reads were packed READs */
 	/* Background load: direct_execute() puts this operation into its batch first. */
 	struct pbft_slice load;

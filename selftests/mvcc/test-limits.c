@@ -340,10 +340,13 @@ static void overload(void)
 	static u8 op[PBFT_OP_MAX], list[64];
 
 	direct_open(1u << 30);
+	/* A LIST meets only keys that were deleted before version 7. */
+	pbft_store_enable_version(direct.st, 6);
 	fill("a", 9000, 1, 0);
 	fill("b", 9000, 1, 0);
 	CALL(PBFT_MVCC_DELETE, .key = TEXT("a"), .end = TEXT("b"));
 	CALL(PBFT_MVCC_DELETE, .key = TEXT("b"), .end = TEXT("c"));
+	pbft_store_enable_version(direct.st, PBFT_CLUSTER_VERSION_MAX);
 	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\0\0"), "LIST skips many deleted keys");
 	direct.load = (struct pbft_slice){ list, pbft_kv_list(list, sizeof(list), "", 0, "", 0, 9) };
 	direct.load_count = 16;

@@ -8,6 +8,7 @@
 #include "../unit/tap.h"
 #include "model.h"
 #include "store/format.h"
+#include "store/format.h"
 
 #define GROUP	6	/* limit on outstanding requests, which the library sends together */
 #define WATCHES	10
@@ -195,9 +196,9 @@ static size_t size_of(const struct pbft_mvcc_request *rq)
  * has only writes or only reads, because an unordered read may overtake a write.
  * The model expects a group in order, but others overtake a request that is uploaded in pieces.
  */
-static void run_group(void)
+static void run_group(u32 most)
 {
-	const u32 count = one_in(2) ? 1 : 1 + random_below(GROUP);
+	const u32 count = one_in(2) ? 1 : 1 + random_below(most);
 	struct pbft_mvcc_request rq[GROUP];
 	struct outcome o[GROUP] = { 0 };
 
@@ -383,17 +384,20 @@ static void check_purged(void)
 	}
 	ok(direct_records(MVCC_HEAD) == keys && direct_records(MVCC_EVENT) == keys + last &&
 	   direct_records(MVCC_ATTACHED) == leased && direct_records(MVCC_VALUE_PIECE) <= 2 * (keys + 1) &&
+	   !direct_records(MVCC_DELETED_HEAD) && !direct_records(MVCC_DELETED_NODE) &&
 	   !direct_records(MVCC_NODE) && !direct_records(MVCC_ATTACHED_LONG) &&
 	   !direct_records(MVCC_UPLOAD) && !direct_records(MVCC_UPLOAD_PIECE),
 	   "compaction leaves only the %u current keys", keys);
 	ok(!pbft_store_verify(direct.st), "the database verifies after the compaction");
 }
 
-enum { ORDER_READS = 1, LONG_KEYS = 2, DEFER = 4 };
+enum { ORDER_READS = 1, LONG_KEYS = 2, DEFER = 4, UPGRADE = 8 };
 
 static void run(const char *name, u32 how, u32 steps)
 {
 	direct_open(1ull << 32);
+	if (how & UPGRADE)
+		pbft_store_enable_version(direct.st, 6);
 	direct.order_reads = how & ORDER_READS;
 	deferring = how & DEFER;
 	keeps_key_order = !(how & (LONG_KEYS | DEFER));
@@ -402,7 +406,10 @@ static void run(const char *name, u32 how, u32 steps)
 	for (u32 i = 0; i < WATCHES; i++)
 		change_watch(&watchers[i]);
 	for (u32 i = 0; i < steps && !model.wrong; i++) {
-		run_group();
+		if (how & UPGRADE && i == steps / 2)
+			pbft_store_enable_version(direct.st, PBFT_CLUSTER_VERSION_MAX);
+		/* Version 6 refuses a selection, and its repetition would follow the whole group. */
+		run_group(how & UPGRADE && i < steps / 2 ? 1 : GROUP);
 		steps_deferred += deferring && direct_records(MVCC_DELETION);
 		steps_queued += deferring && direct_records(MVCC_DELETION) > 1;
 		if (one_in(6))
@@ -428,6 +435,7 @@ int main(void)
 		bytes[i] = random_below(256);
 	run("reads are not ordered", 0, steps);
 	run("reads are ordered", ORDER_READS, steps / 3);
+	run("the cluster version rises from 6", UPGRADE, steps / 2);
 	run("long keys", LONG_KEYS, steps / 2);
 	run("large deletions", DEFER, steps);
 	run("large deletions of long keys", DEFER | LONG_KEYS, steps / 2);

@@ -39,7 +39,7 @@ static void pages(void)
 	direct_close();
 }
 
-/* Execute a put of a new key, and return how many records it has looked for. */
+/* Execute a put, and return how many records it has looked for. */
 static u64 lookups_of_put(const char *key)
 {
 	u8 data[64], result[8];
@@ -59,9 +59,9 @@ static void lookups(void)
 	PUT("a", "");
 	pbft_store_commit(direct.st);
 	PUT("b", "");
-	ok(lookups_of_put("c") == 1, "a put after a put looks only for its key");
+	ok(lookups_of_put("a") == 1, "a put after a put looks only for its key");
 	pbft_store_op_begin(direct.st, &start);
-	lookups_of_put("d");
+	ok(lookups_of_put("d") == 2, "a new key is also looked for among the deleted ones");
 	pbft_store_op_rollback(direct.st, &start);
 	pbft_store_op_end(direct.st, &start);
 	ok(!PUT("e", "") && direct_response->revision == 5, "the revision of an undone put is reused");

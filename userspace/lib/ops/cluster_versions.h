@@ -40,6 +40,7 @@ enum {
 	PBFT_SINCE_GRANTED_RIGHTS = 7,	/* where roles are in use, a new client needs an assignment */
 	PBFT_SINCE_RESULT_AGE = 7,	/* a stored result is dropped after a while */
 	PBFT_SINCE_LEDGER = 7,		/* rosters and owners; mvcc has authors and proofs */
+	PBFT_SINCE_SELECTION = 7,	/* mvcc filters and sorts a range, and skips deleted keys */
 };
 
 /* The highest version that this release knows. The tests read it from this line. */

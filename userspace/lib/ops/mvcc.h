@@ -74,7 +74,7 @@ static inline bool mvcc_is_brief(u8 opcode)
 /* The same after MVCC_MAGIC, where that holds only if no long key shares the remaining bytes. */
 #define MVCC_SHORT_BOUND_MAX	(PBFT_MVCC_KEY_MAX + 1)
 
-/* The flags of a range request that are sent to the service. Sorting is left to the client. */
+/* The flags of a range request that are sent to the service. See also MVCC_SELECT. */
 #define MVCC_RANGE_FLAGS	(PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY | PBFT_MVCC_NO_COUNT)
 /*
  * A flag of MVCC_OP_PAGE that implies MVCC_SPARSE. A full page is followed by up to MVCC_SPLITS_MAX

@@ -54,6 +54,7 @@ static void end_request(struct mvcc_call *c)
 	mvcc_arena_free(&c->candidates);
 	mvcc_ahead_free(&c->ahead);
 	free(c->encoded.w.out);
+	free(c->unselected.w.out);
 }
 
 void mvcc_call_abandon(struct mvcc_call *c)
@@ -84,6 +85,16 @@ void mvcc_call_fail_result(struct mvcc_call *c, int err)
 	mvcc_call_finish(c, err > 0 && c->encoded.writes ? -ENODATA : err);
 }
 
+/* The cluster's version lacks MVCC_SELECT, and the request has had no effect. */
+static void select_here(struct mvcc_call *c)
+{
+	c->task.m->unselected_until = now_ns() + MVCC_REFUSED_PAUSE;
+	free(c->encoded.w.out);
+	c->encoded = c->unselected;
+	c->unselected = (struct mvcc_encoding){ 0 };
+	mvcc_call_restart(c);
+}
+
 static void executed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
 {
 	struct mvcc_call *c = to_call(t);
@@ -91,6 +102,8 @@ static void executed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader
 	release_slot(c);
 	if (err == MVCC_BUSY || err == MVCC_NO_UPLOAD)
 		mvcc_call_retry(c);
+	else if (err == PBFT_MVCC_MALFORMED && c->unselected.w.out)
+		select_here(c);
 	else if (err)
 		mvcc_call_finish(c, err);
 	else
@@ -264,10 +277,14 @@ static int prepare(struct mvcc_call *c)
 	if (c->rq.type > PBFT_MVCC_TXN)
 		return c->rq.type > PBFT_MVCC_STATUS ? -EINVAL : 0;
 	mvcc_count_recall(c);
-	err = mvcc_encode(&c->encoded, &c->rq);
-	if (!err)
-		mvcc_copy_request(&c->request_arena, &c->rq);
-	return err ?: c->request_arena.err;
+	err = mvcc_encode(&c->encoded, &c->rq, false);
+	if (err)
+		return err;
+	if (c->encoded.selectable && now_ns() >= c->task.m->unselected_until &&
+	    !mvcc_encode(&c->unselected, &c->rq, true))
+		swap(c->encoded, c->unselected);
+	mvcc_copy_request(&c->request_arena, &c->rq);
+	return c->request_arena.err;
 }
 
 int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct pbft_mvcc_request *rq,
@@ -337,7 +354,8 @@ size_t pbft_mvcc_pending_bytes(const struct pbft_mvcc_pending *pending)
 {
 	const struct mvcc_call *c = (const struct mvcc_call *)pending;
 
-	return c ? sizeof(*c) + c->request_arena.total + c->encoded.w.cap + c->encoded.w.len : 0;
+	return !c ? 0 : sizeof(*c) + c->request_arena.total + c->encoded.w.cap + c->encoded.w.len +
+			c->unselected.w.cap;
 }
 
 int pbft_mvcc_submit_paced(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 timeout,

@@ -53,7 +53,7 @@ void mvcc_count_remember(struct mvcc_call *c)
 	struct pbft_digest of;
 
 	res->count = c->known_count ?: (u64)res->count;
-	if (!(c->known_count || is_counted_page(&c->rq)) || !res->more || c->filter)
+	if (!(c->known_count || is_counted_page(&c->rq)) || !res->more)
 		return;
 	m->counts = m->counts ?: calloc(COUNTS, sizeof(*m->counts));
 	if (!m->counts)

@@ -8,14 +8,15 @@
 struct encoder {
 	struct pbft_kv_writer w;
 	u32 entries;
-	bool writes, long_list, ranges;
+	bool select;
+	bool writes, long_list, ranges, selectable;
 	u8 long_keys;
 };
 
 static bool is_filtered(const struct pbft_mvcc_request *rq)
 {
 	return rq->min_mod_revision || rq->max_mod_revision || rq->min_create_revision ||
-	       rq->max_create_revision;
+	       rq->max_create_revision || rq->flags & MVCC_CONTENDERS;
 }
 
 u32 mvcc_range_flags(const struct pbft_mvcc_request *rq)
@@ -28,6 +29,31 @@ u32 mvcc_range_limit(const struct pbft_mvcc_request *rq)
 	if (rq->sort != PBFT_MVCC_KEY || rq->flags & PBFT_MVCC_DESCEND || is_filtered(rq))
 		return 0;
 	return rq->limit > 0 && rq->limit <= U32_MAX ? rq->limit : 0;
+}
+
+/* One key beyond the limit shows that there are more. */
+u32 mvcc_selection_limit(const struct pbft_mvcc_request *rq)
+{
+	if (rq->sort == PBFT_MVCC_VALUE || mvcc_range_limit(rq))
+		return 0;
+	return rq->limit > 0 && rq->limit < U32_MAX ? rq->limit + 1 : 0;
+}
+
+bool mvcc_is_selectable(const struct pbft_mvcc_request *rq)
+{
+	return rq->type == PBFT_MVCC_RANGE && rq->end.len && !(rq->flags & PBFT_MVCC_COUNT_ONLY) &&
+	       (is_filtered(rq) || mvcc_selection_limit(rq));
+}
+
+struct mvcc_selection mvcc_selection_of(const struct pbft_mvcc_request *rq)
+{
+	return (struct mvcc_selection){
+		.sort = rq->sort == PBFT_MVCC_VALUE ? PBFT_MVCC_KEY : rq->sort,
+		.descend = !!(rq->flags & PBFT_MVCC_DESCEND),
+		.lock = rq->flags & MVCC_CONTENDERS ? rq->key.len : 0,
+		.min_mod = rq->min_mod_revision, .max_mod = rq->max_mod_revision,
+		.min_create = rq->min_create_revision, .max_create = rq->max_create_revision,
+	};
 }
 
 u8 mvcc_encode_range(struct pbft_kv_writer *w, struct pbft_slice key, struct pbft_slice end)
@@ -109,11 +135,13 @@ static int encode_txn(struct encoder *e, const struct pbft_mvcc_request *rq, u32
 static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq, u32 depth)
 {
 	static const u32 flags[] = {
-		[PBFT_MVCC_RANGE] = MVCC_RANGE_FLAGS | PBFT_MVCC_DESCEND | PBFT_MVCC_PAGED,
+		[PBFT_MVCC_RANGE] = MVCC_RANGE_FLAGS | PBFT_MVCC_DESCEND | PBFT_MVCC_PAGED |
+				    MVCC_CONTENDERS,
 		[PBFT_MVCC_PUT] = PBFT_MVCC_PREV_KV | PBFT_MVCC_IGNORE_VALUE | PBFT_MVCC_IGNORE_LEASE,
 		[PBFT_MVCC_DELETE] = PBFT_MVCC_PREV_KV,
 		[PBFT_MVCC_TXN] = 0,
 	};
+	const bool selectable = mvcc_is_selectable(rq), select = selectable && e->select;
 	struct pbft_kv_writer *w = &e->w;
 	int err;
 
@@ -121,7 +149,8 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 	    rq->sort > PBFT_MVCC_VALUE || (depth && rq->flags & PBFT_MVCC_PAGED))
 		return -EINVAL;
 	mvcc_put(w, rq->type, 1);
-	mvcc_put(w, rq->type == PBFT_MVCC_RANGE ? mvcc_range_flags(rq) : rq->flags, 1);
+	mvcc_put(w, (rq->type == PBFT_MVCC_RANGE ? mvcc_range_flags(rq) : rq->flags) |
+		    (select ? MVCC_SELECT : 0), 1);
 	if (rq->type == PBFT_MVCC_TXN)
 		return encode_txn(e, rq, depth + 1);
 	err = check_fields(e, rq->key, rq->end, rq->value);
@@ -140,26 +169,29 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 	e->long_keys |= mvcc_encode_range(w, rq->key, rq->end);
 	if (rq->type == PBFT_MVCC_RANGE) {
 		mvcc_put(w, max_t(s64, rq->revision, 0), 8);
-		mvcc_put(w, mvcc_range_limit(rq), 4);
+		mvcc_put(w, select ? mvcc_selection_limit(rq) : mvcc_range_limit(rq), 4);
 	}
+	if (select)
+		mvcc_put_selection(w, mvcc_selection_of(rq));
+	e->selectable |= selectable;
 	return 0;
 }
 
 /* Encode twice: first without a buffer, to find the size, and then into a buffer of that size. */
-int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq)
+int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, bool select)
 {
-	struct encoder e = { 0 };
+	struct encoder e = { .select = select };
 	const int err = encode_request(&e, rq, 0);
 
 	if (err || e.w.len > PBFT_MVCC_REQUEST_MAX)
 		return err ?: PBFT_MVCC_TOO_LARGE;
-	e = (struct encoder){ .w = { malloc(e.w.len), e.w.len, 0 } };
+	e = (struct encoder){ .w = { malloc(e.w.len), e.w.len, 0 }, .select = select };
 	if (!e.w.out)
 		return -ENOMEM;
 	encode_request(&e, rq, 0);
 	*out = (struct mvcc_encoding){
-		e.w, e.writes, e.long_keys,
-		e.long_list || e.entries > PBFT_MVCC_ENTRIES_MAX ? MVCC_ALONE : 0,
+		e.w, e.writes, e.selectable, e.long_keys,
+		select || e.long_list || e.entries > PBFT_MVCC_ENTRIES_MAX ? MVCC_ALONE : 0,
 		e.ranges && !e.writes ? MVCC_SPARSE : 0, e.entries,
 	};
 	return 0;

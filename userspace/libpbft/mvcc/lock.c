@@ -105,30 +105,6 @@ static void renewed(void *arg, int err, u64 until)
 
 /* ---- waiting for the lock ----------------------------------------------------------------- */
 
-/*
- * Is @kv the key of a contender, which is the lock's prefix followed by the key's lease id? Other
- * keys with that prefix, such as those of a lock "NAME/other", must not block the lock.
- */
-static bool is_contender(const struct pbft_mvcc_request *rq, const struct pbft_mvcc_kv *kv)
-{
-	char id[17];
-	const size_t len = sprintf(id, "%" PRIx64, (uint64_t)kv->lease);
-
-	return kv->lease && kv->key.len == rq->key.len + len &&
-	       !memcmp((const char *)kv->key.data + rq->key.len, id, len);
-}
-
-static int find_contenders(struct mvcc_call **call, struct pbft_mvcc *m,
-			   const struct pbft_mvcc_request *rq, u64 timeout, pbft_mvcc_done_fn done,
-			   void *arg)
-{
-	const int err = mvcc_call_start(call, m, rq, timeout, done, arg);
-
-	if (!err)
-		(*call)->filter = is_contender;
-	return err;
-}
-
 static void checked(void *arg, int err, struct pbft_mvcc_response *res);
 
 /*
@@ -141,7 +117,8 @@ static int check(struct pbft_mvcc_lock *l)
 		.field = PBFT_MVCC_CREATE_REVISION, .key = l->key, .number = l->token,
 	};
 	struct pbft_mvcc_request predecessor = {
-		.type = PBFT_MVCC_RANGE, .flags = PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_DESCEND, .limit = 1,
+		.type = PBFT_MVCC_RANGE, .limit = 1,
+		.flags = PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_DESCEND | MVCC_CONTENDERS,
 		.sort = PBFT_MVCC_CREATE_REVISION, .max_create_revision = l->token - 1,
 	};
 	const struct pbft_mvcc_request txn = {
@@ -153,7 +130,7 @@ static int check(struct pbft_mvcc_lock *l)
 	pbft_mvcc_watch_close(l->watch);
 	l->watch = NULL;
 	pbft_mvcc_long_prefix(l->prefix, &predecessor.key, &predecessor.end, end);
-	return find_contenders(&l->call, l->task.m, &txn, 0, checked, l);
+	return mvcc_call_start(&l->call, l->task.m, &txn, 0, checked, l);
 }
 
 static void key_changed(void *arg, int err, const struct pbft_mvcc_update *u)
@@ -305,6 +282,7 @@ int pbft_mvcc_lock_holder(struct pbft_mvcc *m, struct pbft_slice name, u64 timeo
 {
 	struct pbft_mvcc_request rq = {
 		.type = PBFT_MVCC_RANGE, .sort = PBFT_MVCC_CREATE_REVISION, .limit = 1,
+		.flags = MVCC_CONTENDERS,
 	};
 	u8 end[PBFT_MVCC_LONG_KEY_MAX + 1];
 	char buf[PBFT_MVCC_LONG_KEY_MAX];
@@ -315,5 +293,5 @@ int pbft_mvcc_lock_holder(struct pbft_mvcc *m, struct pbft_slice name, u64 timeo
 	if (err)
 		return err;
 	pbft_mvcc_long_prefix(prefix, &rq.key, &rq.end, end);
-	return find_contenders(&call, m, &rq, timeout, done, arg);
+	return mvcc_call_start(&call, m, &rq, timeout, done, arg);
 }

@@ -11,6 +11,7 @@
 
 #include "lib/membership/members.h"
 #include "lib/ops/mvcc.h"
+#include "lib/ops/mvcc_selection.h"
 #include "libpbft/client.h"
 
 /*
@@ -30,7 +31,8 @@ enum mvcc_mode {
 	MVCC_MODES,
 };
 
-#define MVCC_UNSPLIT_PAUSE	(10 * NSEC_PER_SEC)
+/* A flag that the replicas have refused is not used again for so long. */
+#define MVCC_REFUSED_PAUSE	(10 * NSEC_PER_SEC)
 #define MVCC_POLLS	4	/* maximum number of long polls in flight */
 /* Large values are fetched in portions of about this size, where not all are needed at once. */
 #define MVCC_PORTION	(2u << 20)
@@ -66,6 +68,7 @@ struct pbft_mvcc {
 	/* Of the operations in flight; for MVCC_BULK, of the results that they expect. */
 	u32 bytes[MVCC_MODES];
 	u64 unsplit_until;	/* until then, pages are asked for without MVCC_SPLIT */
+	u64 unselected_until;	/* the same for requests and MVCC_SELECT */
 	bool blocked;		/* @client cannot take another operation for now */
 	struct list_head tasks;
 	struct list_head dormant;	/* tasks that only need to be ended at the close */
@@ -196,14 +199,18 @@ void mvcc_fetch_sent(struct mvcc_task *t, void *arg);
 struct mvcc_encoding {
 	struct pbft_kv_writer w;	/* the caller frees w.out */
 	bool writes;
+	bool selectable;		/* it has a range to which MVCC_SELECT can apply */
 	u8 long_keys;			/* MVCC_LONG or 0 */
 	u8 alone;			/* MVCC_ALONE or 0 */
 	u8 sparse;			/* MVCC_SPARSE if it only reads, and has a range of keys; or 0 */
 	u32 entries;			/* its comparisons and requests */
 };
 
-/* Check a RANGE, PUT, DELETE or TXN request, and encode it. */
-int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq);
+/* A private flag of a RANGE of a prefix: only the contenders of the lock with that prefix pass. */
+#define MVCC_CONTENDERS	(1u << 30)
+
+/* Check a RANGE, PUT, DELETE or TXN request, and encode it, with or without MVCC_SELECT. */
+int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, bool select);
 /* Encode a range for such keys. Return MVCC_LONG if the operation needs that, or else 0. */
 u8 mvcc_encode_range(struct pbft_kv_writer *w, struct pbft_slice key, struct pbft_slice end);
 /*
@@ -213,10 +220,14 @@ u8 mvcc_encode_range(struct pbft_kv_writer *w, struct pbft_slice key, struct pbf
 void mvcc_copy_request(struct mvcc_arena *a, struct pbft_mvcc_request *rq);
 /*
  * Return the flags and the limit to send for a range request. They can differ from those in @rq,
- * because sorting and filtering are done by the client.
+ * because sorting and filtering are completed by the client.
  */
 u32 mvcc_range_flags(const struct pbft_mvcc_request *rq);
 u32 mvcc_range_limit(const struct pbft_mvcc_request *rq);
+/* Would MVCC_SELECT let the service omit keys of the range? The second gives its limit then. */
+bool mvcc_is_selectable(const struct pbft_mvcc_request *rq);
+u32 mvcc_selection_limit(const struct pbft_mvcc_request *rq);
+struct mvcc_selection mvcc_selection_of(const struct pbft_mvcc_request *rq);
 
 /*
  * The progress of reading a range of keys, page by page, into a response. A PUT or DELETE with
@@ -258,6 +269,8 @@ struct mvcc_call {
 	struct mvcc_arena candidates;	/* keys of a sorted range that may yet miss its limit */
 	struct pbft_mvcc_request rq;
 	struct mvcc_encoding encoded;
+	/* If @encoded has MVCC_SELECT, the request without that, for a cluster of version 6. */
+	struct mvcc_encoding unselected;
 	u64 known_count;		/* of the range's keys, if an earlier page has told; or 0 */
 	size_t omitted;			/* bytes of the values that the pages have left out */
 	u32 refusals;			/* how often the request has been answered BUSY */
@@ -274,8 +287,6 @@ struct mvcc_call {
 	size_t admitted;		/* the size that @admit was last asked for */
 	void (*resume)(struct mvcc_call *c);	/* set while the call waits for @admit */
 
-	/* If set, only the keys for which this returns true go into the response. */
-	bool (*filter)(const struct pbft_mvcc_request *rq, const struct pbft_mvcc_kv *kv);
 	struct mvcc_pages *pages;
 	size_t n_pages, pages_done;
 	struct pbft_slice list_from;	/* where a list of leases or of their keys continues */

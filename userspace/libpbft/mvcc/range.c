@@ -30,20 +30,13 @@ static struct mvcc_arena *arena_of(struct mvcc_call *c, const struct mvcc_pages 
 	return selects(p) && p->requested ? &c->candidates : &c->arena;
 }
 
-static bool within(s64 revision, s64 least, s64 most)
-{
-	return (!least || revision >= least) && (!most || revision <= most);
-}
-
 static void add_version(struct mvcc_call *c, struct mvcc_pages *p, struct pbft_mvcc_kv *kv)
 {
 	const struct pbft_mvcc_request *rq = p->rq;
+	const struct mvcc_selection s = mvcc_selection_of(rq);
 
 	if (is_range(p) &&
-	    !(within(kv->mod_revision, rq->min_mod_revision, rq->max_mod_revision) &&
-	      within(kv->create_revision, rq->min_create_revision, rq->max_create_revision)))
-		return;
-	if (c->filter && !c->filter(rq, kv))
+	    !mvcc_passes(&s, kv->key, kv->mod_revision, kv->create_revision, kv->lease))
 		return;
 	if (mvcc_range_flags(rq) & PBFT_MVCC_KEYS_ONLY)
 		kv->value = (struct pbft_slice){ "", 0 };
@@ -205,14 +198,17 @@ static int send_page(struct mvcc_call *c, u32 flags, u32 limit, struct mvcc_rang
 		     mvcc_reply_fn *fn, void *arg)
 {
 	struct mvcc_pages *p = &c->pages[c->pages_done];
-	u8 buf[MVCC_LONG_FIELDS_MAX], opcode;
+	const bool select = c->unselected.w.out && mvcc_is_selectable(p->rq);
+	u8 buf[MVCC_LONG_FIELDS_MAX + MVCC_SELECTION_SIZE], opcode;
 	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 
 	mvcc_put_pos(&w, p->at);
-	mvcc_put(&w, mvcc_range_flags(p->rq) | flags, 1);
-	mvcc_put(&w, limit, 4);
+	mvcc_put(&w, mvcc_range_flags(p->rq) | flags | (select ? MVCC_SELECT : 0), 1);
+	mvcc_put(&w, select ? mvcc_selection_limit(p->rq) : limit, 4);
 	opcode = MVCC_OP_PAGE | mvcc_encode_range(&w, range.key, range.end) |
 		 (range.end.len && !(flags & MVCC_SPLIT) ? MVCC_SPARSE : 0);
+	if (select)
+		mvcc_put_selection(&w, mvcc_selection_of(p->rq));
 	return mvcc_send(&c->task, range.end.len ? MVCC_BULK : MVCC_READ, opcode, &w, fn, arg);
 }
 
@@ -370,7 +366,7 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 
 	/* The read had to be ordered, and the replicas do not split an ordered one. */
 	if (err == PBFT_MVCC_MALFORMED && arg) {
-		t->m->unsplit_until = now_ns() + MVCC_UNSPLIT_PAUSE;
+		t->m->unsplit_until = now_ns() + MVCC_REFUSED_PAUSE;
 		request_page(c);
 		return;
 	}

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Sorts the keys of a range and applies its limit, because the service knows only the key order. */
+/* Sorts the keys of a range and applies its limit, because a page is in the order of the keys. */
 #include "priv.h"
 
 static int compare_numbers(s64 a, s64 b)

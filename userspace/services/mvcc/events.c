@@ -168,7 +168,7 @@ static int list_range(struct mvcc *m, struct poll *p, const struct mvcc_range *r
 	struct mvcc_version v;
 	struct pbft_slice key;
 	struct mvcc_walk w;
-	int more = 0, ret = mvcc_walk_start(m, &w, range) ?: 1;
+	int more = 0, ret = mvcc_walk_history(m, &w, range) ?: 1;
 
 	while (ret > 0 && (more = mvcc_walk_next(m, &w, &key, &v)) > 0) {
 		ret = !m->budget ? 0 : is_wanted(m, p, key) ? add_deleted(m, p, key, &v) : 1;
@@ -285,7 +285,7 @@ static int is_unchanged(struct mvcc *m, const struct poll *p)
 	int ret = 0;
 
 	for (u32 i = 0; !ret && i < p->parts; i++) {
-		ret = mvcc_walk_start(m, &w, &p->part[i]);
+		ret = mvcc_walk_history(m, &w, &p->part[i]);
 		if (ret)
 			break;
 		while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0 && left &&
@@ -333,7 +333,7 @@ static int fill_page(struct mvcc *m, struct poll *p)
 }
 
 /*
- * Make the watcher's request wait until a key in @range changes. Every event rewrites its key's
+ * Make the watcher's request wait until a key in @range changes. Every event changes its key's
  * MVCC_HEAD record or link, so it suffices to wait for a change of those records.
  */
 static void wait_for_range(struct mvcc *m, const struct mvcc_range *range)

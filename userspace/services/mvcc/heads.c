@@ -7,6 +7,9 @@
  * sorts where the keys below it belong. It names the node that holds their next parts.
  *
  * Each write of a long key rewrites its links. That wakes the polls which wait for the first one.
+ *
+ * From cluster version 7 on, a deletion moves the head to a second index, whose keys differ only in
+ * their first byte. A walk over the present keys thus costs the same however many were deleted.
  */
 #include "mvcc.h"
 
@@ -47,6 +50,13 @@ struct mvcc_key *mvcc_head_key(struct mvcc_key *k, struct mvcc_pos node, u32 lev
 	return mvcc_has_link(key, level) ? mvcc_key_number(k, 0, 1) : k;
 }
 
+/* Given the key @k of a head, build the key that it has in the index of deleted keys. */
+static struct mvcc_key *deleted_key(struct mvcc_key *to, const struct mvcc_key *k)
+{
+	mvcc_key(to, k->b[0] == MVCC_HEAD ? MVCC_DELETED_HEAD : MVCC_DELETED_NODE);
+	return mvcc_key_bytes(to, (struct pbft_slice){ k->b + 1, k->len - 1 });
+}
+
 static struct mvcc_pos node_of(const struct link *l)
 {
 	return (struct mvcc_pos){ l->rev, l->index };
@@ -62,14 +72,18 @@ static int follow(struct mvcc *m, struct pbft_slice key, u32 level, struct link 
 int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v)
 {
 	struct link l = { 0 };
-	struct mvcc_key k;
+	struct mvcc_key k, deleted;
 	MDB_val value;
 	u32 level = 0;
 	int err = 0;
 
 	while (!err && mvcc_has_link(key, level))
 		err = follow(m, key, level++, &l, &k);
-	err = err ?: mvcc_load(m, mvcc_head_key(&k, node_of(&l), level, key), &value);
+	if (!err) {
+		err = mvcc_load(m, mvcc_head_key(&k, node_of(&l), level, key), &value);
+		if (err == -ENOENT && mvcc_has(m, SELECTION))
+			err = mvcc_load(m, deleted_key(&deleted, &k), &value);
+	}
 	*v = (struct mvcc_version){ 0 };
 	return err == -ENOENT ? 0 : err ?: mvcc_decode_head(m, &value, v);
 }
@@ -104,18 +118,28 @@ int mvcc_store_head(struct mvcc *m, struct pbft_slice key, const struct mvcc_ver
 		    const struct mvcc_version *v, struct pbft_slice record)
 {
 	const struct link change = { v->pos.rev, v->pos.index, !old->depth };
-	struct mvcc_key k;
+	/* The empty key is only ever deleted, and its head must change to wake the polls. */
+	const bool moves = mvcc_has(m, SELECTION) && key.len;
+	struct mvcc_key k, deleted;
+	int err = update_links(m, key, &change, &k);
 
-	return update_links(m, key, &change, &k) ?: mvcc_store(m, &k, record.data, record.len);
+	/* The record @k must change last, because mvcc_offer_write() refers to the last change. */
+	if (!err && moves && !v->version)
+		return mvcc_store(m, deleted_key(&deleted, &k), record.data, record.len) ?:
+		       mvcc_erase(m, &k);
+	if (!err && moves && old->depth && !old->version)
+		err = mvcc_erase(m, deleted_key(&deleted, &k));
+	return err ?: mvcc_store(m, &k, record.data, record.len);
 }
 
 int mvcc_erase_head(struct mvcc *m, struct pbft_slice key)
 {
 	u8 copy[PBFT_MVCC_LONG_KEY_MAX];
-	struct mvcc_key k;
+	struct mvcc_key k, deleted;
 
 	key.data = memcpy(copy, key.data, key.len);
-	return update_links(m, key, &(struct link){ .heads = -1 }, &k) ?: mvcc_erase(m, &k);
+	return update_links(m, key, &(struct link){ .heads = -1 }, &k) ?: mvcc_erase(m, &k) ?:
+	       mvcc_erase(m, deleted_key(&deleted, &k));
 }
 
 static int check_bound(struct mvcc *m, struct pbft_slice bound)
@@ -140,21 +164,74 @@ int mvcc_check_truncation(struct mvcc *m, const struct mvcc_range *range)
 /* Continue in the node of w->level, at the record for @key. */
 static int seek(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice key)
 {
+	int err = 0;
+
 	mvcc_walk_end(w);
 	w->work += 2 * MVCC_SEEK;
-	return mvcc_scan(m, &w->pairs, mvcc_head_key(&w->from, w->node[w->level], w->level, key),
-			 w->level ? NODE_PREFIX : 1);
+	mvcc_head_key(&w->index[0].from, w->node[w->level], w->level, key);
+	if (w->indexes > 1)
+		deleted_key(&w->index[1].from, &w->index[0].from);
+	for (struct mvcc_index *x = w->index; !err && x < w->index + w->indexes; x++) {
+		x->fetched = false;
+		err = mvcc_scan(m, &x->pairs, &x->from, w->level ? NODE_PREFIX : 1);
+	}
+	if (err)
+		mvcc_walk_end(w);
+	return err;
 }
 
-int mvcc_walk_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range)
+static int start_walk(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range,
+		      u32 indexes)
 {
 	w->range = *range;
 	w->ended = false;
 	w->work = 0;
 	w->level = 0;
 	w->node[0] = (struct mvcc_pos){ 0 };
-	w->pairs.scan.cur = NULL;
+	w->indexes = indexes;
+	w->index[0].pairs.scan.cur = NULL;
+	w->index[1].pairs.scan.cur = NULL;
 	return range->end.len ? seek(m, w, range->key) : 0;
+}
+
+int mvcc_walk_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range)
+{
+	return start_walk(m, w, range, 1);
+}
+
+int mvcc_walk_history(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range)
+{
+	return start_walk(m, w, range, 1 + mvcc_has(m, SELECTION));
+}
+
+static bool precedes(const MDB_val *a, const MDB_val *b)
+{
+	return pbft_key_cmp((u8 *)a->mv_data + 1, a->mv_size - 1,
+			    (u8 *)b->mv_data + 1, b->mv_size - 1) < 0;
+}
+
+/* Get the node's next record from whichever index has it. Return like pbft_pairs_next(). */
+static int next_record(struct mvcc_walk *w, MDB_val *key, MDB_val *value)
+{
+	struct mvcc_index *first = NULL;
+
+	for (struct mvcc_index *x = w->index; x < w->index + w->indexes; x++) {
+		const int ret = x->fetched ? 1 : pbft_pairs_next(&x->pairs, &x->key, &x->value);
+
+		if (ret < 0)
+			return ret;
+		if (!ret)
+			x->key.mv_size = 0;
+		x->fetched = true;
+		if (x->key.mv_size && (!first || precedes(&x->key, &first->key)))
+			first = x;
+	}
+	if (!first)
+		return 0;
+	first->fetched = false;
+	*key = first->key;
+	*value = first->value;
+	return 1;
 }
 
 static int ascend(struct mvcc *m, struct mvcc_walk *w)
@@ -164,7 +241,7 @@ static int ascend(struct mvcc *m, struct mvcc_walk *w)
 
 	w->level--;
 	err = seek(m, w, link);
-	w->pairs.inclusive = false;
+	w->index[0].pairs.inclusive = false;
 	return err;
 }
 
@@ -184,7 +261,7 @@ static int descend(struct mvcc *m, struct mvcc_walk *w, const MDB_val *value)
 static int full_key(struct mvcc *m, struct mvcc_walk *w, const MDB_val *k, struct pbft_slice *key)
 {
 	const u32 start = part_start(w->level);
-	const size_t plen = w->pairs.scan.prefix.mv_size;
+	const size_t plen = w->index[0].pairs.scan.prefix.mv_size;
 
 	*key = (struct pbft_slice){ (u8 *)k->mv_data + plen, k->mv_size - plen };
 	if (!start && !mvcc_is_long(*key))
@@ -211,7 +288,7 @@ int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 		return mvcc_head(m, *key, v) ?: v->depth > 0;
 	}
 	while (!ret) {
-		ret = pbft_pairs_next(&w->pairs, &k, &value);
+		ret = next_record(w, &k, &value);
 		if (!ret && w->level) {
 			ret = ascend(m, w);
 			continue;
@@ -229,6 +306,7 @@ int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 
 void mvcc_walk_end(struct mvcc_walk *w)
 {
-	if (w->pairs.scan.cur)
-		pbft_pairs_end(&w->pairs);
+	for (struct mvcc_index *x = w->index; x < w->index + w->indexes; x++)
+		if (x->pairs.scan.cur)
+			pbft_pairs_end(&x->pairs);
 }

@@ -14,6 +14,7 @@
 #include "lib/membership/roles.h"
 #include "lib/ops/cluster_versions.h"
 #include "lib/ops/mvcc_ledger.h"
+#include "lib/ops/mvcc_selection.h"
 
 extern const struct pbft_service_ops pbft_service_mvcc;
 
@@ -30,6 +31,8 @@ enum mvcc_record {
 	MVCC_RETENTION = 'C',	/* the voters' votes for automatic compaction */
 	MVCC_DEADLINE = 'D',	/* followed by a deadline and the id of a lease that expires then */
 	MVCC_EVENT = 'E',	/* followed by the event's position in the history: see history.c */
+	MVCC_DELETED_HEAD = 'F',	/* like MVCC_HEAD, for a deleted key: see heads.c */
+	MVCC_DELETED_NODE = 'G',	/* the same for MVCC_NODE */
 	/* followed by the place of its first entry in the ledger: see ledger.c */
 	MVCC_LINE = MVCC_APPENDED_LINE,
 	MVCC_RUN = MVCC_APPENDED_EVENTS,
@@ -129,6 +132,12 @@ struct mvcc {
 
 /* Does the rule PBFT_SINCE_@rule apply to this operation? */
 #define mvcc_has(m, rule)	pbft_has_rule((m)->version, rule)
+
+/* Return the history position at which a read sees all writes so far. */
+static inline struct mvcc_pos mvcc_present(const struct mvcc *m)
+{
+	return m->next.index ? m->next : (struct mvcc_pos){ m->revision + 1, 0 };
+}
 
 /* Does the lease clock sleep? It may then be up to PBFT_SLEEP_MAX behind. */
 static inline bool mvcc_clock_sleeps(const struct mvcc *m)
@@ -350,10 +359,16 @@ int mvcc_erase_head(struct mvcc *m, struct pbft_slice key);
 /* Refuse @range if its client may have truncated a bound, and that would select other keys. */
 int mvcc_check_truncation(struct mvcc *m, const struct mvcc_range *range);
 
-/* Iterates over the keys of a range that have a history, including deleted ones. */
+/* Iterates over the heads of a range. */
 struct mvcc_walk {
-	struct pbft_pairs pairs;
-	struct mvcc_key from;
+	/* That of the deleted keys comes second. */
+	struct mvcc_index {
+		struct pbft_pairs pairs;
+		struct mvcc_key from;
+		MDB_val key, value;
+		bool fetched;	/* these two are the next record, or else @key is empty */
+	} index[2];
+	u32 indexes;
 	struct mvcc_range range;
 	bool ended;
 	u32 work;		/* what the last step has cost */
@@ -362,7 +377,9 @@ struct mvcc_walk {
 	u8 key[PBFT_MVCC_LONG_KEY_MAX];
 };
 
+/* The first finds all keys that exist, and maybe deleted ones. The second finds all of both. */
 int mvcc_walk_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range);
+int mvcc_walk_history(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range);
 /* Return 1 with a key and its newest version, 0 at the end, or -errno. */
 int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 		   struct mvcc_version *v);
@@ -464,10 +481,39 @@ struct mvcc_query {
 	struct mvcc_pos at;
 	u32 flags;
 	u32 limit;		/* maximum number of keys to list; 0: no limit */
+	struct mvcc_selection selection;	/* with MVCC_SELECT */
 };
+
+/* Start a walk over at least the keys that exist at the position of @q. */
+int mvcc_query_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_query *q);
+/*
+ * Charge the last step of @w to m->budget, and rewind its version @v to @at. Return 1 if @key
+ * exists there, 0 if not, or -errno.
+ */
+int mvcc_version_at(struct mvcc *m, const struct mvcc_walk *w, struct mvcc_pos at,
+		    struct pbft_slice key, struct mvcc_version *v);
 
 /* Append as many keys of the query @q as fit to the result, leaving @reserve bytes free. */
 int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve);
+
+/* ---- filters and order (select.c) ------------------------------------------------------- */
+
+/*
+ * A page that must be the same at all replicas ends after so many keys. That is before the end of
+ * the budget, which later writes use up differently at each replica.
+ */
+#define MVCC_STEADY_KEYS	(MVCC_PAGE_WORK * 3 / 4)
+
+/* The place of a key in the order of a selection. The lower one comes first. */
+struct mvcc_rank {
+	u64 value;
+	u32 ordinal;		/* so many keys of the page precede it */
+};
+
+/* Find the rank of the last key within the limit of @q, among the keys that one page covers. */
+int mvcc_find_cutoff(struct mvcc *m, const struct mvcc_query *q, struct mvcc_rank *cutoff);
+bool mvcc_is_selected(const struct mvcc_query *q, struct mvcc_rank cutoff, struct pbft_slice key,
+		      const struct mvcc_version *v, u32 ordinal);
 
 /* ---- transactions (parse.c, txn.c) ------------------------------------------------------- */
 
@@ -486,7 +532,7 @@ struct mvcc_entry {
 	/* Revision of a RANGE, lease of a PUT, or operand of a comparison. */
 	u64 number;
 	struct mvcc_range range;
-	struct pbft_slice value;
+	struct pbft_slice value;	/* of a RANGE, its encoded selection */
 	/* For a top-level request, the first part of it that the client's role does not allow. */
 	const struct mvcc_entry *denied;
 };

@@ -88,7 +88,11 @@ static int parse_request(struct mvcc_requests *rq, struct mvcc_reader *r, u32 de
 		e->range = mvcc_get_range(r, rq->key_max);
 		e->number = mvcc_get(r, 8);
 		e->limit = mvcc_get(r, 4);
-		return check_key(e, r, MVCC_RANGE_FLAGS);
+		if (!mvcc_has(rq, SELECTION) || !(e->flags & MVCC_SELECT))
+			return check_key(e, r, MVCC_RANGE_FLAGS);
+		e->value = (struct pbft_slice){ r->p, MVCC_SELECTION_SIZE };
+		mvcc_get_selection(r);
+		return check_key(e, r, MVCC_RANGE_FLAGS | MVCC_SELECT);
 	case PBFT_MVCC_PUT:
 		return parse_put(e, r, rq->key_max);
 	case PBFT_MVCC_DELETE:

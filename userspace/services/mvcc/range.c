@@ -18,8 +18,6 @@
 #define SMALL_VALUE	(16 * 1024)
 /* So many bytes of versions fit in any page, beside the key at which the next one starts. */
 #define SPLIT_BYTES	(PBFT_OP_MAX - 2 - PAGE_HEAD - 4 - PBFT_MVCC_LONG_KEY_MAX)
-/* Splitting ends before the budget does, which later writes use up differently at each replica. */
-#define SPLIT_KEYS	(MVCC_PAGE_WORK * 3 / 4)
 
 void mvcc_put_version(struct pbft_kv_writer *w, struct pbft_slice key, const struct mvcc_version *v,
 		      bool with_value)
@@ -45,19 +43,39 @@ struct page {
 	size_t end;		/* offset in the result up to which versions may be written */
 	u32 counted, listed;
 	struct mvcc_walk *walk;
+	struct mvcc_rank cutoff;
 	bool sparse;
 	bool full, reducible;	/* a key has not fit; a sparse page would omit a value */
 };
 
-/* Rewind @v to the page's position. Return 1 if @key exists there, 0 if not, or -errno. */
-static int find_version(struct mvcc *m, struct page *p, struct pbft_slice key, struct mvcc_version *v)
+int mvcc_query_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_query *q)
+{
+	return mvcc_before(q->at, mvcc_present(m)) ? mvcc_walk_history(m, w, &q->range) :
+						     mvcc_walk_start(m, w, &q->range);
+}
+
+int mvcc_version_at(struct mvcc *m, const struct mvcc_walk *w, struct mvcc_pos at,
+		    struct pbft_slice key, struct mvcc_version *v)
 {
 	const struct mvcc_deletion *d = mvcc_covering(m, key, v);
 
-	m->budget -= min(m->budget, p->walk->work);
-	if (d && mvcc_before(d->start, p->q->at))
+	m->budget -= min(m->budget, w->work);
+	if (d && mvcc_before(d->start, at))
 		return 0;
-	return mvcc_rewind(m, v, p->q->at) ?: !!v->version;
+	return mvcc_rewind(m, v, at) ?: !!v->version;
+}
+
+static int find_version(struct mvcc *m, struct page *p, struct pbft_slice key, struct mvcc_version *v)
+{
+	return mvcc_version_at(m, p->walk, p->q->at, key, v);
+}
+
+static bool is_listed(const struct page *p, struct pbft_slice key, const struct mvcc_version *v)
+{
+	if (p->q->flags & PBFT_MVCC_COUNT_ONLY)
+		return false;
+	return p->q->flags & MVCC_SELECT ? mvcc_is_selected(p->q, p->cutoff, key, v, p->counted) :
+					   !p->q->limit || p->listed < p->q->limit;
 }
 
 /* Append the splits of the keys from @key on, which has not fit. Return 0 or -errno. */
@@ -72,7 +90,8 @@ static int write_splits(struct mvcc *m, struct page *p, struct pbft_slice key, s
 
 		if (exists && (bytes + size > SPLIT_BYTES || keys == p->q->limit)) {
 			mvcc_put_string(m->out, key);
-			if (keys == p->q->limit || keys >= SPLIT_KEYS || ++splits == MVCC_SPLITS_MAX)
+			if (keys == p->q->limit || keys >= MVCC_STEADY_KEYS ||
+			    ++splits == MVCC_SPLITS_MAX)
 				break;
 			bytes = 0;
 		}
@@ -84,6 +103,8 @@ static int write_splits(struct mvcc *m, struct page *p, struct pbft_slice key, s
 		if (more <= 0)
 			return more;
 		exists = find_version(m, p, key, v);
+		if (exists > 0 && p->q->flags & MVCC_SELECT)
+			exists = is_listed(p, key, v);
 	}
 	return min(exists, 0);
 }
@@ -95,12 +116,12 @@ static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct
 	bool with_value = !(p->q->flags & PBFT_MVCC_KEYS_ONLY);
 	int err;
 
-	if (!m->budget)
+	if (!m->budget || (p->q->flags & MVCC_SELECT && p->counted == MVCC_STEADY_KEYS))
 		return 0;
 	err = find_version(m, p, key, v);
 	if (err <= 0)
 		return err ?: 1;
-	if (!(p->q->flags & PBFT_MVCC_COUNT_ONLY) && (!p->q->limit || p->listed < p->q->limit)) {
+	if (is_listed(p, key, v)) {
 		if (p->sparse ? v->vlen > MVCC_INLINE : size + v->vlen > space && v->vlen > SMALL_VALUE)
 			with_value = false;
 		p->reducible |= with_value && v->vlen > MVCC_INLINE;
@@ -112,7 +133,8 @@ static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct
 	}
 	p->counted++;
 	/* If no count is wanted, stop one key past the limit, which shows that more keys exist. */
-	p->walk->ended |= p->q->flags & PBFT_MVCC_NO_COUNT && p->counted > p->listed;
+	p->walk->ended |= p->q->flags & PBFT_MVCC_NO_COUNT && p->counted > p->listed &&
+			  !(p->q->flags & MVCC_SELECT);
 	return min(err, 0) ?: 1;
 }
 
@@ -133,7 +155,7 @@ static int write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve
 		mvcc_put(m->out, MVCC_PAGE_UNREAD, 1);
 		return 0;
 	}
-	ret = mvcc_walk_start(m, &walk, &q->range);
+	ret = mvcc_find_cutoff(m, q, &p.cutoff) ?: mvcc_query_start(m, &walk, q);
 	if (ret)
 		return ret;
 	m->out->len += PAGE_HEAD;
@@ -177,14 +199,17 @@ int mvcc_check_reached(struct mvcc *m, struct mvcc_pos pos)
 
 int mvcc_op_page(struct mvcc *m, struct mvcc_reader *r)
 {
-	struct mvcc_query q;
+	const u32 flags = MVCC_RANGE_FLAGS | (mvcc_has(m, SELECTION) ? MVCC_SELECT : 0) |
+			  (m->op->read && mvcc_has(m, BULK) ? MVCC_SPLIT : 0);
+	struct mvcc_query q = { 0 };
 
 	q.at = mvcc_get_pos(r);
 	q.flags = mvcc_get(r, 1);
 	q.limit = mvcc_get(r, 4);
 	q.range = mvcc_get_range(r, m->key_max);
-	if (!mvcc_get_done(r) ||
-	    q.flags & ~(MVCC_RANGE_FLAGS | (m->op->read && mvcc_has(m, BULK) ? MVCC_SPLIT : 0)))
+	if (q.flags & MVCC_SELECT)
+		q.selection = mvcc_get_selection(r);
+	if (!mvcc_get_done(r) || q.flags & ~flags)
 		return PBFT_MVCC_MALFORMED;
 	m->sparse |= q.flags & MVCC_SPLIT;
 	if (q.at.rev < m->meta.released)

@@ -79,7 +79,7 @@ static int skip_quiet_history(struct mvcc *m, const struct mvcc_range *range, u6
 	if (!*start || *start < m->meta.compacted || *start > m->revision || mvcc_is_deleting(m) ||
 	    m->small)
 		return 0;
-	ret = mvcc_walk_start(m, &w, range);
+	ret = mvcc_walk_history(m, &w, range);
 	while (!ret && work <= WATCH_WORK && (ret = mvcc_walk_next(m, &w, &key, &v)) > 0) {
 		work += w.work;
 		ret = note_changes(m, v.pos, *start, &first, &work);

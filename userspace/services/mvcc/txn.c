@@ -111,15 +111,11 @@ static int choose_path(struct run *run, u32 index)
 
 /* ---- requests ---------------------------------------------------------------------- */
 
-/* Return the history position at which a read sees this transaction's own writes so far. */
-static struct mvcc_pos current_position(const struct mvcc *m)
-{
-	return m->next.index ? m->next : (struct mvcc_pos){ m->revision + 1, 0 };
-}
-
 static int write_page(struct run *run, const struct mvcc_entry *e, struct mvcc_pos at)
 {
-	const struct mvcc_query q = { e->range, at, e->flags & MVCC_RANGE_FLAGS, e->limit };
+	const u32 flags = e->flags & (MVCC_RANGE_FLAGS | MVCC_SELECT);
+	struct mvcc_reader selection = { e->value.data, e->value.len, false };
+	struct mvcc_query q = { .range = e->range, .at = at, .flags = flags, .limit = e->limit };
 	/*
 	 * Reserve space in the result for this request, for the requests after it, and for the
 	 * transactions that enclose it.
@@ -127,6 +123,8 @@ static int write_page(struct run *run, const struct mvcc_entry *e, struct mvcc_p
 	const u32 entries = 1 + min_t(u32, run->rq->count - e->end, PBFT_MVCC_LONG_LIST_MAX) +
 			    PBFT_MVCC_DEPTH_MAX;
 
+	if (flags & MVCC_SELECT)
+		q.selection = mvcc_get_selection(&selection);
 	mvcc_put_pos(run->m->out, at);
 	return mvcc_write_page(run->m, &q,
 			       entries * ENTRY_RESULT + run->rq->denied * PBFT_ROLE_REFUSAL_MAX);
@@ -140,7 +138,7 @@ static int run_range(struct run *run, const struct mvcc_entry *e)
 	int ret;
 
 	if (!revision)
-		return write_page(run, e, current_position(m));
+		return write_page(run, e, mvcc_present(m));
 	ret = revision < m->meta.compacted ? PBFT_MVCC_COMPACTED :
 	      mvcc_check_skipped(m, revision, &resume) ?:
 	      revision > m->revision ? PBFT_MVCC_FUTURE_REVISION : 0;
@@ -210,7 +208,7 @@ static int run_entry(struct run *run, u32 index)
 {
 	const struct mvcc_entry *entry = run->rq->entry, *e = &entry[index];
 	struct mvcc *m = run->m;
-	int ret = e->flags & PBFT_MVCC_PREV_KV ? write_page(run, e, current_position(m)) : 0;
+	int ret = e->flags & PBFT_MVCC_PREV_KV ? write_page(run, e, mvcc_present(m)) : 0;
 
 	if (ret)
 		return ret;
