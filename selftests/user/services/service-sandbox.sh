@@ -50,7 +50,7 @@ check "a service can read files in its own directory" does 'open("mine/file").re
 check "a service inherits only the three standard descriptors" \
 	does 'sorted(os.listdir("/proc/self/fd"))' "['0', '1', '2', '3']"
 check "a service has a fixed environment" does 'sorted(os.environ)' \
-	"['LANG', 'PATH', 'PYTHONDONTWRITEBYTECODE', 'PYTHONHASHSEED', 'TZ']"
+	"['LANG', 'PATH', 'PBFT_PAGES', 'PYTHONDONTWRITEBYTECODE', 'PYTHONHASHSEED', 'TZ']"
 check "a service can write to standard error" does 'print("a word", file=sys.stderr)' None
 within 60 grep -q 'a word' log.0
 ok $? "a service's standard error goes to pbftd's log"

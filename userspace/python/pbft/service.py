@@ -32,6 +32,7 @@ from __future__ import annotations
 import os
 import sys
 import traceback
+from collections import deque
 from collections.abc import Iterator
 from struct import pack, unpack_from
 from typing import BinaryIO, Callable, NamedTuple, Optional, Union
@@ -43,6 +44,7 @@ __all__ = ["About", "Refuse", "State", "run"]
 
 _PROTOCOL = 1                           # protocol version; see Documentation/internals/services.rst
 _DONE, _REFUSED = b"=\0", b"=\1"
+_PAGES = 4                              # iterations that can take turns, as nested loops do
 _OF_THIS_MACHINE = (MemoryError, RecursionError, OSError)
 
 
@@ -57,6 +59,18 @@ class About(NamedTuple):
     batch: int                          # sequence number of the operation's batch
 
 
+class _Page:
+    """The records that an iteration has read ahead."""
+
+    def __init__(self, records: list[tuple[bytes, bytes]], more: bool) -> None:
+        self.records = deque(records)
+        self.size = len(records)
+        self.more = more                # further records may follow
+
+    def reaches(self, key: bytes) -> bool:
+        return not self.more or (bool(self.records) and key <= self.records[-1][0])
+
+
 class State:
     """What the service has stored: keys and values, in the order of keys.
 
@@ -66,6 +80,10 @@ class State:
     def __init__(self, reader: BinaryIO, writer: BinaryIO) -> None:
         self._reader = reader
         self._writer = writer
+        # An older pbftd would take the frame l for a failure of the service.
+        self._has_pages = "PBFT_PAGES" in os.environ
+        # By the iteration's prefix and the key that it has last had. The idlest comes first.
+        self._pages: dict[tuple[bytes, bytes], _Page] = {}
 
     def get(self, key: Data) -> Optional[bytes]:
         """Return the value of a key, or None if there is no such key."""
@@ -75,11 +93,11 @@ class State:
     def put(self, key: Data, value: Data) -> None:
         """Store a value under a key."""
         data = _at_most(VALUE_MAX, to_bytes(value), LONG_VALUE)
-        self._tell(b"p" + string(_key(key)) + data)
+        self._tell(b"p" + string(self._written(key)) + data)
 
     def delete(self, key: Data) -> None:
         """Delete a key, if it is there."""
-        self._tell(b"d" + _key(key))
+        self._tell(b"d" + self._written(key))
 
     def list(self, prefix: Data = b"", after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
         """Iterate over the records with this key prefix and a key above `after`.
@@ -87,19 +105,52 @@ class State:
         The loop may change the state, and will see keys that it adds after its current
         position.
         """
-        start = string(_at_most(KEY_MAX, to_bytes(prefix), LONG_KEY))
+        start = _at_most(KEY_MAX, to_bytes(prefix), LONG_KEY)
         at = _at_most(KEY_MAX, to_bytes(after), LONG_KEY)
-        while True:
-            answer = self._ask(b"n" + start + at)
-            if not answer[1]:
-                return
-            end = 6 + unpack_from("<I", answer, 2)[0]
-            at = answer[6:end]
-            yield at, answer[end:]
+        while record := self._next(start, at):
+            at = record[0]
+            yield record
 
     def open_key(self) -> Optional[bytes]:
         """Return the public key of the operation's open client, or None for a registered one."""
         return self._ask(b"k")[2:] or None
+
+    def _next(self, prefix: bytes, after: bytes) -> Optional[tuple[bytes, bytes]]:
+        page = self._pages.pop((prefix, after), None)
+        if not page or (page.more and not page.records):
+            page = (self._read_page(prefix, after, 2 * page.size) if page and self._has_pages
+                    else self._read_first(prefix, after))
+        if not page.records:
+            return None
+        if len(self._pages) == _PAGES:
+            del self._pages[next(iter(self._pages))]
+        record = page.records.popleft()
+        self._pages[prefix, record[0]] = page
+        return record
+
+    def _read_first(self, prefix: bytes, after: bytes) -> _Page:
+        answer = self._ask(b"n" + string(prefix) + after)
+        if not answer[1]:
+            return _Page([], False)
+        key, end = _string_at(answer, 2)
+        return _Page([(key, answer[end:])], True)
+
+    def _read_page(self, prefix: bytes, after: bytes, count: int) -> _Page:
+        answer = self._ask(b"l" + pack("<I", count) + string(prefix) + after)
+        records, at = [], 2
+        while at < len(answer):
+            key, at = _string_at(answer, at)
+            value, at = _string_at(answer, at)
+            records.append((key, value))
+        return _Page(records, bool(answer[1]))
+
+    def _written(self, key: Data) -> bytes:
+        """Discard the pages that a write of this key makes wrong, and return it as bytes."""
+        data = _key(key)
+        for (prefix, after), page in tuple(self._pages.items()):
+            if data > after and data.startswith(prefix) and page.reaches(data):
+                del self._pages[prefix, after]
+        return data
 
     def _take(self) -> bytes:
         """Return the next frame's type letter and payload, or nothing if pbftd has exited."""
@@ -155,6 +206,7 @@ def _serve(state: State, name: str, execute: Execute) -> None:
             at += 8 + size
             about = About(client, time, number)
             state._tell(_result(state, execute, frame[at - size:at], about, seen))
+            state._pages.clear()
 
 
 def _result(state: State, execute: Execute, operation: bytes, about: About,
@@ -179,6 +231,12 @@ def _report(err: Exception, seen: set[tuple[str, int]]) -> None:
     if place not in seen:
         seen.add(place)
         traceback.print_exception(type(err), err, err.__traceback__)
+
+
+def _string_at(frame: bytes, at: int) -> tuple[bytes, int]:
+    """Return the string at this offset, and the offset behind it."""
+    end = at + 4 + unpack_from("<I", frame, at)[0]
+    return frame[at + 4:end], end
 
 
 def _key(key: Data) -> bytes:

@@ -8,8 +8,10 @@
  * Any other failure of the service stops this replica. Refusing the operation would be unsafe then,
  * because a replica with more time or memory may have executed it.
  */
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
+#include <linux/unaligned.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include "lib/util/buf.h"
@@ -20,6 +22,10 @@
 #include "record.h"
 
 #define PREFIX_MAX	64
+#define PAGE_BYTES	(64u << 10)	/* the longest answer to the frame 'l' */
+#define PAGE_HEAD	6		/* its length, its letter, and whether more may follow */
+
+static_assert(PAGE_HEAD + 8 + PBFT_KV_KEY_MAX + PBFT_KV_VALUE_MAX <= PAGE_BYTES);
 
 struct exec {
 	struct pbft_service_ops ops;
@@ -31,6 +37,7 @@ struct exec {
 	const char *refused;	/* why the current operation is refused, or NULL */
 	bool restart;		/* the service was restarted to find the operation that fails */
 	struct pbft_recording *record;
+	u8 page[PAGE_BYTES];
 };
 
 static struct exec *to_exec(const struct pbft_service_ops *ops)
@@ -151,18 +158,54 @@ static int open_key(struct exec *x, struct pbft_op *op)
 	return answer(x, op, NULL, op->open_key ? &key : NULL);
 }
 
-/* Look up the first key with a given prefix that comes after a given key. */
-static int next(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
+static int answer_first(struct exec *x, struct pbft_pairs *pairs)
 {
+	MDB_val k, v;
+	const int ret = pbft_pairs_next(pairs, &k, &v);
+
+	if (ret <= 0)
+		return ret ?: answer(x, pairs->op, NULL, NULL);
+	pbft_recording_found(x->record, k.mv_data, k.mv_size, v.mv_data, v.mv_size);
+	return answer(x, pairs->op, &k, &v);
+}
+
+/*
+ * Answer with up to @count records. The service may never look at some of them, and replicas of
+ * other releases read none ahead. So no limit on an operation may count the records that it reads.
+ */
+static int answer_page(struct exec *x, struct pbft_pairs *pairs, u32 count)
+{
+	struct pbft_kv_writer w = { x->page, sizeof(x->page), PAGE_HEAD };
+	MDB_val k, v;
+	int ret = 1;
+
+	while (count-- && (ret = pbft_pairs_next(pairs, &k, &v)) > 0 &&
+	       8 + k.mv_size + v.mv_size <= w.cap - w.len) {
+		pbft_recording_found(x->record, k.mv_data, k.mv_size, v.mv_data, v.mv_size);
+		pbft_kv_write_string(&w, k.mv_data, k.mv_size);
+		pbft_kv_write_string(&w, v.mv_data, v.mv_size);
+	}
+	if (ret < 0)
+		return ret;
+	put_unaligned_le32(w.len - 4, x->page);
+	x->page[4] = 'V';
+	x->page[5] = !!ret;
+	return pbft_run_write(&x->run, x->page, w.len) ? failed(x, pairs->op) : 0;
+}
+
+/* Look up the keys with a given prefix that come after a given key: the first, or a page. */
+static int list(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
+{
+	const bool paged = f->kind == 'l';
 	struct pbft_kv_reader r;
 	struct pbft_pairs pairs;
+	u32 plen, count = 1;
 	const u8 *prefix;
-	MDB_val k, v;
-	u32 plen;
 	int ret;
 
 	pbft_kv_read_init(&r, f->data, min(f->len, PBFT_FRAME_MAX - 1));
-	if (pbft_kv_read_string(&r, &prefix, &plen))
+	if ((paged && pbft_kv_read_u32(&r, &count)) || !count ||
+	    pbft_kv_read_string(&r, &prefix, &plen))
 		return malformed(x, op, f->kind);
 	if (plen > PBFT_KV_KEY_MAX || r.end - r.p > PBFT_KV_KEY_MAX) {
 		refuse(x, long_key);
@@ -171,11 +214,7 @@ static int next(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
 	ret = pbft_pairs_start(op, &pairs, prefix, plen, r.p, r.end - r.p);
 	if (ret)
 		return ret;
-	ret = pbft_pairs_next(&pairs, &k, &v);
-	if (ret > 0)
-		pbft_recording_found(x->record, k.mv_data, k.mv_size, v.mv_data, v.mv_size);
-	if (ret >= 0)
-		ret = answer(x, op, ret ? &k : NULL, ret ? &v : NULL);
+	ret = paged ? answer_page(x, &pairs, count) : answer_first(x, &pairs);
 	pbft_pairs_end(&pairs);
 	return ret;
 }
@@ -251,7 +290,8 @@ static int execute(const struct pbft_service_ops *ops, struct pbft_op *op)
 			err = get(x, op, &f);
 			break;
 		case 'n':
-			err = next(x, op, &f);
+		case 'l':
+			err = list(x, op, &f);
 			break;
 		case 'k':
 			err = f.len ? malformed(x, op, f.kind) : open_key(x, op);

@@ -67,7 +67,7 @@ static void exec_service(const struct pbft_run_opts *o, char **argv, int fds[PIP
 {
 	static char *const usual[] = {
 		"PATH=/usr/local/bin:/usr/bin:/bin", "LANG=C.UTF-8", "TZ=UTC",
-		"PYTHONHASHSEED=0", "PYTHONDONTWRITEBYTECODE=1", NULL,
+		"PYTHONHASHSEED=0", "PYTHONDONTWRITEBYTECODE=1", "PBFT_PAGES=1", NULL,
 	};
 	char *const *env = usual;
 	const char *python;

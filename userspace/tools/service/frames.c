@@ -84,6 +84,17 @@ uint8_t *frame_take(uint32_t *len)
 	return NULL;
 }
 
+uint8_t *frame_answer(uint32_t *len)
+{
+	uint8_t *frame = frame_take(len);
+
+	if (!frame)
+		exit(0);
+	if (*len < 2 || frame[0] != 'V')
+		errx(1, "pbftd has sent a malformed answer");
+	return frame;
+}
+
 void frame_add(const void *data, size_t len)
 {
 	if (len > OUT_MAX - out_len) {
@@ -98,7 +109,7 @@ void frame_add(const void *data, size_t len)
 	}
 }
 
-static void add_le32(uint32_t v)
+void frame_number(uint32_t v)
 {
 	const __le32 le = cpu_to_le32(v);
 
@@ -113,12 +124,12 @@ void frame_begin(char letter, size_t len)
 	 */
 	if (len >= 1u << 27)
 		errx(1, "%zu bytes are too many for a key, a value or a result", len);
-	add_le32(1 + len);
+	frame_number(1 + len);
 	frame_add(&letter, 1);
 }
 
 void frame_string(struct pbft_bytes b)
 {
-	add_le32(b.len);
+	frame_number(b.len);
 	frame_add(b.data, b.len);
 }

@@ -6,12 +6,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-#include "frames.h"
 #include "lib/cli/options.h"
 #include "lib/cli/output.h"
 #include "lib/cli/version.h"
 #include "lib/util/buf.h"
 #include "lib/util/escape.h"
+#include "pages.h"
 
 #define BATCH_HEAD	17	/* bytes of the type letter, the sequence number and the time */
 #define REQUEST_HEAD	8	/* bytes of the client id and the operation's length */
@@ -62,12 +62,8 @@ static struct pbft_bytes copy_for_service(struct running *r, const void *data, s
 static int answer(struct running *r, struct pbft_bytes *rest)
 {
 	uint32_t len;
-	uint8_t *frame = frame_take(&len);
+	uint8_t *frame = frame_answer(&len);
 
-	if (!frame)
-		exit(0);
-	if (len < 2 || frame[0] != 'V')
-		errx(1, "pbftd has sent a malformed answer");
 	*rest = frame[1] ? copy_for_service(r, frame + 2, len - 2) : (struct pbft_bytes){ "", 0 };
 	len = frame[1];
 	free(frame);
@@ -85,28 +81,21 @@ static int op_next(struct pbft_op *op, struct pbft_bytes prefix, struct pbft_byt
 		   struct pbft_bytes *value)
 {
 	struct running *r = to_running(op);
-	struct pbft_bytes pair;
-	const uint8_t *p;
-	uint32_t klen;
+	struct pbft_bytes found;
 
-	frame_begin('n', 4 + prefix.len + key->len);
-	frame_string(prefix);
-	frame_add(key->data, key->len);
-	if (!answer(r, &pair)) {
-		*key = *value = pair;
+	if (!pages_next(prefix, key, &found)) {
+		*key = pbft_text("");
+		*value = *key;
 		return 0;
 	}
-	p = pair.data;
-	klen = pair.len < 4 ? 0 : get_unaligned_le32(p);
-	if (!klen || klen > pair.len - 4)
-		errx(1, "pbftd has sent a malformed answer");
-	*key = copy_for_service(r, p + 4, klen);
-	*value = (struct pbft_bytes){ p + 4 + klen, pair.len - 4 - klen };
+	*key = copy_for_service(r, key->data, key->len);
+	*value = copy_for_service(r, found.data, found.len);
 	return 1;
 }
 
 static void op_put(struct pbft_op *op, struct pbft_bytes key, struct pbft_bytes value)
 {
+	pages_written(key);
 	frame_begin('p', 4 + key.len + value.len);
 	frame_string(key);
 	frame_add(value.data, value.len);
@@ -114,6 +103,7 @@ static void op_put(struct pbft_op *op, struct pbft_bytes key, struct pbft_bytes 
 
 static void op_remove(struct pbft_op *op, struct pbft_bytes key)
 {
+	pages_written(key);
 	frame_begin('d', key.len);
 	frame_add(key.data, key.len);
 }
@@ -199,6 +189,7 @@ static void execute(struct running *r, const uint8_t *request, uint32_t len)
 	frame_begin('=', 1 + r->result.len);
 	frame_add(&status, 1);
 	frame_add(r->result.data, r->result.len);
+	pages_discard();
 	while ((g = r->given)) {
 		r->given = g->next;
 		free(g);
