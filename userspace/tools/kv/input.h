@@ -10,9 +10,13 @@
 
 struct input {
 	const char *path;
-	FILE *file;		/* the file itself, or a temporary copy */
+	FILE *file;
+	struct spool *spool;	/* what @file reads through, unless it is a regular file */
 	off_t start;
-	/* This is a property of the whole file, because a value may end with a CR. */
+	/*
+	 * This is a property of the whole file, because a value may end with a CR. For a pipe, it
+	 * changes to LINES_MIXED when input_field() meets the first line that ends differently.
+	 */
 	enum { LINES_LF, LINES_CRLF, LINES_MIXED } ends;
 };
 
@@ -35,9 +39,14 @@ bool input_as_text(struct input *in, const char *advice);
 /*
  * Read up to and including the byte @end, and store at most @size of the preceding bytes in @out.
  * Return the number of preceding bytes. *@terminated is set if @end was found before the end of the
- * file.
+ * file. A field that an error interrupts is empty.
  */
 size_t input_field(struct input *in, char end, u8 *out, size_t size, bool *terminated);
+/*
+ * Call this for each record of @size bytes when it is first read. A pipe that goes on for too long
+ * without that fails, so that its copy stays in proportion to its records.
+ */
+void input_earn(struct input *in, size_t size);
 /* Return the next byte without consuming it, or EOF. */
 int input_peek(struct input *in);
 

@@ -5,10 +5,19 @@
  */
 #include <sys/stat.h>
 
+#include "lib/util/clock.h"
 #include "lib/util/escape.h"
 #include "mvcc.h"
 
 #define ADVICE	"; correct the file, or add --exact if these bytes are meant"
+
+/* What a record takes in the store, at least, beyond its key and its value. */
+#define RECORD_OVERHEAD	8
+/* The bytes of a pipe's records between two looks at the store's limit, which can change. */
+#define LIMIT_STEP	(1 << 20)
+#define REPORT_WAIT	(100 * NSEC_PER_MSEC)
+/* The default of pbftd --map-size, which is assumed if the replicas do not tell. */
+#define USUAL_LIMIT	(16ull << 30)
 
 static u8 line[RECORDS_LINE_MAX];
 
@@ -163,18 +172,52 @@ static bool has_one_reading(const struct records *r, struct doubts *d)
 	return false;
 }
 
+/* Only the first call waits for the replicas' reports. */
+static void follow_store_limit(struct records *r)
+{
+	const struct tool *t = r->tool;
+	const u64 begun = now_ns();
+	u64 wait = 0;
+
+	while (t->client && pbft_client_poll(t->client, wait) >= 0) {
+		r->store_limit = pbft_client_store_limit(t->client) ?: r->store_limit;
+		if (r->store_limit || (t->timeout && now_ns() - begun >= t->timeout))
+			break;
+		wait = REPORT_WAIT;
+	}
+	r->store_limit = r->store_limit ?: USUAL_LIMIT;
+}
+
+static bool fits_store(struct records *r, u64 bytes)
+{
+	follow_store_limit(r);
+	if (bytes <= r->store_limit)
+		return true;
+	report_error("%s has more than the store's limit of %llu bytes; if its keys repeat, read it from a file",
+		     r->in.path, (unsigned long long)r->store_limit);
+	return false;
+}
+
 static bool check_all(struct records *r)
 {
+	const bool was_crlf = r->in.ends == LINES_CRLF;
 	struct doubts doubts = { 0 };
 	u8 last[PBFT_MVCC_LONG_KEY_MAX];
 	struct record rec;
 	u32 last_len = 0;
+	u64 bytes = 0;
 	enum next next;
 
 	r->ascending = true;
 	while ((next = parse_next(r, &rec)) == NEXT_RECORD) {
 		const int order = memcmp(last, rec.key, min(last_len, rec.klen));
+		const size_t size = RECORD_OVERHEAD + rec.klen + rec.vlen;
 
+		bytes += size;
+		if (r->in.spool && bytes / LIMIT_STEP > (bytes - size) / LIMIT_STEP &&
+		    !fits_store(r, bytes))
+			return false;
+		input_earn(&r->in, size);
 		r->ascending &= order < 0 || (!order && last_len < rec.klen);
 		last_len = rec.klen;
 		memcpy(last, rec.key, last_len);
@@ -183,6 +226,13 @@ static bool check_all(struct records *r)
 	}
 	if (next == NEXT_FAILED)
 		return false;
+	if (r->in.ends == LINES_MIXED && r->parse == records_parse_dpkg && !r->tool->exact) {
+		report_error("%s: some lines end with CR LF, others with LF" ADVICE, r->in.path);
+		return false;
+	}
+	/* A pipe's first lines have lost their CRs, which have turned out to be data. */
+	if (was_crlf && r->in.ends == LINES_MIXED)
+		return records_rewind(r) && check_all(r);
 	r->count = r->pass.done;
 	if (!r->count)
 		report_error("%s: there is nothing in it", r->in.path);
@@ -224,10 +274,6 @@ bool records_open(struct records *r, const char *path, enum records_kind kind, s
 		r->parse = records_parse_json;
 	else
 		r->parse = kind == RECORDS_DPKG ? records_parse_dpkg : parse_key;
-	if (r->in.ends == LINES_MIXED && kind == RECORDS_DPKG && !t->exact) {
-		report_error("%s: some lines end with CR LF, others with LF" ADVICE, path);
-		return false;
-	}
 	return check_all(r);
 }
 

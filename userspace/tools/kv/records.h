@@ -31,6 +31,7 @@ struct records {
 	enum next (*parse)(struct records *r, struct record *out);
 	bool nul, only_backup;
 	u64 count;		/* number of records in the file */
+	u64 store_limit;	/* in bytes; 0 until the cluster has been asked */
 	bool ascending;		/* the keys are sorted, so none occurs twice */
 	bool needs_mvcc;	/* a record exceeds the limits of <pbft/kv.h> */
 

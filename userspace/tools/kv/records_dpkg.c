@@ -66,7 +66,7 @@ enum next records_parse_dpkg(struct records *r, struct record *out)
 	const u8 *package = dpkg_field(text, kept, "Package", &plen);
 	const u8 *arch = dpkg_field(text, kept, "Architecture", &alen);
 
-	if (!len)
+	if (!len || ferror(r->in.file))
 		return NEXT_END;
 	if (!package || !arch) {
 		report_error("%s: record %llu has no %s field", r->in.path,
