@@ -2,6 +2,7 @@
 /* The service redis at cluster version 7: clocks, WATCH, FLUSHALL, KEYS and hashes. */
 #include <linux/unaligned.h>
 #include <stdio.h>
+#include <time.h>
 
 #include "../unit/tap.h"
 #include "execute.h"
@@ -281,6 +282,154 @@ static void test_hashes(void)
 	   "sweeps correct the other hashes");
 }
 
+/* ---- lists ----------------------------------------------------------------------- */
+
+static void make_long_list(u32 version)
+{
+	open_store(version);
+	repeat(40000, "RPUSH l e%u");
+}
+
+static void test_long_list(void)
+{
+	u64 used;
+
+	make_long_list(6);
+	ok(redis_returns("LREM l 1 e0", "-ERR the command looks at too many elements") &&
+	   redis_returns("LINSERT l BEFORE e0 x", "-ERR the command looks at too many elements") &&
+	   redis_returns("LTRIM l 0 17999", "-ERR the command looks at too many elements"),
+	   "version 6 keeps its refusals");
+
+	make_long_list(7);
+	ok(redis_returns("LREM l 1 e1;LREM l -1 e39998;LRANGE l 0 1;LRANGE l -2 -1",
+			 ":1 :1 *2 $2 e0 $2 e2 *2 $6 e39997 $6 e39999"),
+	   "LREM works near both ends of a long list");
+	ok(redis_returns("LINSERT l AFTER e0 x;LINSERT l BEFORE e0 y;LRANGE l 0 3;LINDEX l -1",
+			 ":39999 :40000 *4 $1 y $2 e0 $1 x $2 e2 $6 e39999"),
+	   "LINSERT works near its head");
+	used = test_db->used;
+	ok(redis_returns("LTRIM l 10001 28000;LLEN l;LINDEX l 0;LINDEX l -1",
+			 "+OK :18000 $6 e10000 $6 e27999"), "LTRIM keeps about half of it");
+	ok(redis_returns("LPUSH l a;RPUSH l z;RENAME l m", ":18001 :18002 +OK") && sweep_all() &&
+	   redis_returns("LRANGE m 0 1;LRANGE m -2 -1", "*2 $1 a $6 e10000 *2 $6 e27999 $1 z"),
+	   "sweeps spare the elements that have replaced trimmed ones");
+	ok(!any_record_has("e9999") && !any_record_has("e28001") && test_db->used < used / 2,
+	   "they remove the others");
+}
+
+#define MODEL_MAX	4000
+
+static struct {
+	u8 at[MODEL_MAX];	/* each element is one letter */
+	u32 len;
+} model;
+
+static void model_insert(u32 i, u8 letter)
+{
+	memmove(model.at + i + 1, model.at + i, model.len++ - i);
+	model.at[i] = letter;
+}
+
+static u8 model_remove(u32 i)
+{
+	const u8 letter = model.at[i];
+
+	memmove(model.at + i, model.at + i + 1, --model.len - i);
+	return letter;
+}
+
+static void model_lrem(int count, u8 letter)
+{
+	u32 left = abs(count) ?: model.len;
+
+	for (u32 seen = 0; left && seen < model.len; seen++) {
+		const u32 i = count < 0 ? model.len - 1 - seen : seen;
+
+		if (model.at[i] == letter) {
+			model_remove(i);
+			left--;
+			seen--;
+		}
+	}
+}
+
+/* Apply a random command to the model, and add it to the operation. */
+static void add_random_change(void)
+{
+	const u8 letter = 'a' + rand() % 26, *pivot = memchr(model.at, letter, model.len);
+	const u32 from = rand() % (model.len / 2 + 1), kept = rand() % (model.len - from + 1);
+	const int count = rand() % 7 - 3;
+	const bool left = rand() % 2;
+	char line[64];
+	u8 moved;
+
+	switch (model.len ? rand() % 6 : 0) {
+	case 0:
+		snprintf(line, sizeof(line), "%cPUSH l %c", left ? 'L' : 'R', letter);
+		model_insert(left ? 0 : model.len, letter);
+		break;
+	case 1:
+		snprintf(line, sizeof(line), "%cPOP l", left ? 'L' : 'R');
+		model_remove(left ? 0 : model.len - 1);
+		break;
+	case 2:
+		snprintf(line, sizeof(line), "LMOVE l l %s", left ? "LEFT RIGHT" : "RIGHT LEFT");
+		moved = model_remove(left ? 0 : model.len - 1);
+		model_insert(left ? model.len : 0, moved);
+		break;
+	case 3:
+		snprintf(line, sizeof(line), "LINSERT l %s %c z", left ? "BEFORE" : "AFTER", letter);
+		if (pivot)
+			model_insert(pivot - model.at + !left, 'z');
+		break;
+	case 4:
+		snprintf(line, sizeof(line), "LREM l %d %c", count, letter);
+		model_lrem(count, letter);
+		break;
+	default:
+		snprintf(line, sizeof(line), "LTRIM l %u %u", from + !kept, from + kept - !!kept);
+		memmove(model.at, model.at + from, kept);
+		model.len = kept;
+	}
+	test_op_add(&op, line);
+}
+
+static bool list_is_model(void)
+{
+	static char want[8 * MODEL_MAX];
+	char *at = want + sprintf(want, "*%u", model.len);
+
+	for (u32 i = 0; i < model.len; i++)
+		at += sprintf(at, " $1 %c", model.at[i]);
+	return redis_returns("LRANGE l 0 -1", want);
+}
+
+static void test_random_lists(void)
+{
+	const u32 seed = getenv("SEED") ? strtoul(getenv("SEED"), NULL, 0) : (u32)time(NULL);
+	bool same = true;
+	char line[16];
+
+	diag("SEED=%u", seed);
+	srand(seed);
+	open_store(7);
+	for (u32 round = 0; same && round < 1000; round++) {
+		test_op_begin(&op, 0, NULL, 0);
+		for (u32 more = model.len < 20 ? rand() % 500 : 0; more; more--) {
+			model_insert(model.len, 'a' + rand() % 26);
+			snprintf(line, sizeof(line), "RPUSH l %c", model.at[model.len - 1]);
+			test_op_add(&op, line);
+		}
+		for (u32 i = 0; i < 4; i++)
+			add_random_change();
+		test_run(op.b, op.len);
+		same = list_is_model() && (round % 4 || (sweep_all() && list_is_model()));
+	}
+	ok(same, "a list follows its model, whenever trimmed elements are removed");
+	run(0, "DEL l");
+	ok(sweep_all() && test_db->used < 200, "nothing is left of it");
+}
+
 int main(void)
 {
 	test_begin();
@@ -290,6 +439,8 @@ int main(void)
 	test_flush();
 	test_keys();
 	test_hashes();
+	test_long_list();
+	test_random_lists();
 	ok(!pbft_store_commit(test_db) && !pbft_store_verify(test_db), "the database verifies: %s",
 	   test_db->err);
 	pbft_store_close(test_db);

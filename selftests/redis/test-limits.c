@@ -133,14 +133,15 @@ static void test_limits(void)
 
 	fill_list(20000, 1000, "RPUSH l x");
 	fill_list(200, 5, "RPUSH m ~10000");
+	redis_returns("LSET m 100 middle", "+OK");
 	ok(redis_returns("LLEN l", ":20000") &&
 		   redis_returns("LREM l 0 y", "-ERR the command looks at too many elements") &&
 		   redis_returns("LRANGE l 0 -1",
 				 "-ERR the reply has more than 60 KiB: ask for a part of it") &&
-		   redis_returns("LINSERT m BEFORE ~10000 y",
+		   redis_returns("LINSERT m BEFORE middle y",
 				 "-ERR the command writes more than 1 MiB") &&
 		   redis_returns("LINDEX l 0", "$1 x"),
-	   "commands that would scan, return or move a whole large list are refused");
+	   "commands that would scan, return or move much of a large list are refused");
 	ok(redis_returns("LTRIM l 19990 -1", "+OK") && redis_returns("LLEN l", ":10") &&
 		   redis_returns("DEL l m", ":2"),
 	   "a large list can be trimmed and deleted");

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The redis service: removes dead data, which are expired keys, the elements of deleted hashes and
- * lists, what FLUSHALL has ended, and old entries of the journal of KEYS. Each ordered operation
- * begins by removing one portion. From cluster version 6 on, further portions are removed at three
- * occasions:
+ * lists, what LTRIM and FLUSHALL have ended, and old entries of the journal of KEYS. Each ordered
+ * operation begins by removing one portion. From cluster version 6 on, further portions are removed
+ * at three occasions:
  *
  * - after an operation, in proportion to its writes, so that no rate of writes outruns the removal;
  * - when the store has no room for a command;
@@ -23,21 +23,21 @@ struct names {
 };
 
 /*
- * Collect up to REDIS_PORTION record names that start with @prefix. Unless @before is 0, only those
- * are collected in which a smaller number follows, such as an earlier expiry time.
+ * Add the record names that start with @prefix and come after @from to @n, until it is full. Unless
+ * @before is 0, only those are added in which a smaller number follows, such as an earlier time.
  */
-static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, struct names *n)
+static int collect_more(struct redis *r, const u8 *prefix, u32 plen, struct redis_str from,
+			u64 before, struct names *n)
 {
 	struct redis_pairs pairs;
 	MDB_val k, v;
-	int ret = redis_pairs_start(r, &pairs, prefix, plen, "", 0);
+	int ret = redis_pairs_start(r, &pairs, prefix, plen, from.s, from.len);
 
-	n->count = 0;
 	if (ret)
 		return ret;
 	while (n->count < REDIS_PORTION && (ret = redis_pairs_next(&pairs, &k, &v)) > 0) {
-		if (before && (k.mv_size < REDIS_ID_KEY ||
-			       redis_id_of((u8 *)k.mv_data + 2) >= before))
+		if (before && (k.mv_size < plen + sizeof(u64) ||
+			       redis_id_of((u8 *)k.mv_data + plen) >= before))
 			break;
 		if (k.mv_size > sizeof(n->name[0])) {
 			ret = redis_damaged(r);
@@ -48,6 +48,12 @@ static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, stru
 	}
 	redis_pairs_end(&pairs);
 	return min(ret, 0);
+}
+
+static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, struct names *n)
+{
+	n->count = 0;
+	return collect_more(r, prefix, plen, (struct redis_str){ prefix, 0 }, before, n);
 }
 
 static int remove_all(struct redis *r, const struct names *n)
@@ -79,6 +85,21 @@ static int remove_stale(struct redis *r, struct names *n, bool *more)
 	return ret;
 }
 
+static int collect_elements(struct redis *r, u64 id, const struct redis_garbage *g, struct names *n)
+{
+	const u64 first = le64_to_cpu(g->first);
+	u8 prefix[REDIS_ID_KEY], last[REDIS_ITEM_KEY];
+	int ret;
+
+	redis_id_key(prefix, g->type == REDIS_HASH ? REDIS_FIELD : REDIS_ITEM, id);
+	ret = collect(r, prefix, sizeof(prefix), first, n);
+	if (ret || !g->size)
+		return ret;
+	redis_item_key(last, id, first + le64_to_cpu(g->size) - 1);
+	return collect_more(r, prefix, sizeof(prefix), (struct redis_str){ last, sizeof(last) }, 0,
+			    n);
+}
+
 /*
  * Deleting a hash or list leaves its elements in the store, and only saves its id in a
  * REDIS_GARBAGE record. Remove some of the elements that the first REDIS_GARBAGE record refers to.
@@ -86,7 +107,8 @@ static int remove_stale(struct redis *r, struct names *n, bool *more)
 static int remove_elements(struct redis *r, struct names *n, bool *more)
 {
 	const u8 prefix[] = { 0, REDIS_GARBAGE };
-	u8 gone[REDIS_ID_KEY], element[REDIS_ID_KEY];
+	struct redis_garbage g = { 0 };
+	u8 gone[REDIS_ID_KEY];
 	struct redis_pairs pairs;
 	MDB_val k, v;
 	int ret = redis_pairs_start(r, &pairs, prefix, sizeof(prefix), "", 0);
@@ -94,10 +116,9 @@ static int remove_elements(struct redis *r, struct names *n, bool *more)
 	if (ret)
 		return ret;
 	ret = redis_pairs_next(&pairs, &k, &v);
-	if (ret > 0 && k.mv_size == sizeof(gone) && v.mv_size == 1) {
+	if (ret > 0 && k.mv_size == sizeof(gone) && (v.mv_size == 1 || v.mv_size == sizeof(g))) {
 		memcpy(gone, k.mv_data, sizeof(gone));
-		redis_id_key(element, *(u8 *)v.mv_data == REDIS_HASH ? REDIS_FIELD : REDIS_ITEM,
-			     redis_id_of(gone + 2));
+		memcpy(&g, v.mv_data, v.mv_size);
 	} else {
 		ret = min(ret, 0);
 	}
@@ -105,7 +126,7 @@ static int remove_elements(struct redis *r, struct names *n, bool *more)
 	if (ret <= 0)
 		return ret;
 	*more = true;
-	ret = collect(r, element, sizeof(element), 0, n) ?: remove_all(r, n);
+	ret = collect_elements(r, redis_id_of(gone + 2), &g, n) ?: remove_all(r, n);
 	if (ret || n->count == REDIS_PORTION)
 		return ret;
 	return redis_tally_delete(r, redis_id_of(gone + 2)) ?: redis_delete(r, gone, sizeof(gone));

@@ -7,7 +7,7 @@
  * names that begin with a zero byte are thus free for internal records:
  *	00 80 name		struct record: metadata of an expiring key, a hash or a list
  *	00 81 be64 time, name	index of the expiring keys, by time; one byte if 00 86 counts it
- *	00 82 be64 id		a deleted hash or list whose elements are not all removed yet
+ *	00 82 be64 id		a deleted hash or list, or a trimmed list, that has dead elements
  *	00 83 be64 id, field	an element of a hash
  *	00 84 be64 id, be64 n	an element of a list
  *	00 85			struct counts
@@ -291,6 +291,28 @@ int redis_unlink_elements(struct redis *r, const struct redis_key *k)
 		return 0;
 	redis_id_key(key, REDIS_GARBAGE, k->id);
 	return redis_put(r, key, sizeof(key), &type, sizeof(type));
+}
+
+/* A list has at most one such record, and trimming is a way to make room in a full store. */
+int redis_unlink_trimmed(struct redis *r, const struct redis_key *k)
+{
+	const struct redis_garbage g = { REDIS_LIST, cpu_to_le64(k->first), cpu_to_le64(k->size) };
+	u8 key[REDIS_ID_KEY];
+
+	redis_id_key(key, REDIS_GARBAGE, k->id);
+	return redis_put_anyway(r, key, sizeof(key), &g, sizeof(g));
+}
+
+int redis_spare_elements(struct redis *r, const struct redis_key *k)
+{
+	struct redis_garbage g;
+	u8 key[REDIS_ID_KEY];
+
+	if (!r->exact || !k->exists)
+		return 0;
+	redis_id_key(key, REDIS_GARBAGE, k->id);
+	return redis_get_struct(r, key, sizeof(key), &g, sizeof(g)) ?:
+	       g.type ? redis_unlink_trimmed(r, k) : 0;
 }
 
 /* Remove all of a key's records but the main one, which the caller overwrites or removes. */

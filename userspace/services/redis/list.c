@@ -80,6 +80,12 @@ static int add(struct redis *r, struct redis_key *k, bool left, struct redis_str
 	return put(r, k, left ? 0 : k->size - 1, v);
 }
 
+/* New elements may have taken the positions of trimmed ones that are not removed yet. */
+static int save_grown(struct redis *r, struct redis_key *k)
+{
+	return redis_spare_elements(r, k) ?: redis_save(r, k);
+}
+
 /* ---- LPUSH, LPOP and related commands -------------------------------------------- */
 
 static int push(struct redis *r, bool left, bool always)
@@ -93,7 +99,7 @@ static int push(struct redis *r, bool left, bool always)
 	ret = ret ?: redis_begin(r, &k, REDIS_LIST);
 	for (i = 2; !ret && i < r->argc; i++)
 		ret = add(r, &k, left, r->argv[i]);
-	return ret ?: redis_save(r, &k) ?: redis_reply_int(r, k.size);
+	return ret ?: save_grown(r, &k) ?: redis_reply_int(r, k.size);
 }
 
 int redis_cmd_lpush(struct redis *r)
@@ -178,10 +184,10 @@ static int move(struct redis *r, bool from_left, bool to_left)
 	v.s = value;
 	ret = remove_from_end(r, &from, from_left, 1);
 	if (!ret && from.len == to.len && !memcmp(from.name, to.name, to.len))
-		ret = add(r, &from, to_left, v) ?: redis_save(r, &from);
+		ret = add(r, &from, to_left, v) ?: save_grown(r, &from);
 	else if (!ret)
 		ret = redis_save(r, &from) ?: redis_begin(r, &to, REDIS_LIST) ?:
-		      add(r, &to, to_left, v) ?: redis_save(r, &to);
+		      add(r, &to, to_left, v) ?: save_grown(r, &to);
 	return ret ?: redis_reply_bulk(r, v.s, v.len);
 }
 
@@ -292,6 +298,14 @@ static int keep(struct redis *r, struct redis_key *k, u64 from, u64 to)
 	return ret;
 }
 
+/* Cluster version 7 copies nothing, so neither the number kept nor the number dropped matters. */
+static int keep_in_place(struct redis *r, struct redis_key *k, u64 from, u64 to)
+{
+	k->first += from;
+	k->size = to - from;
+	return redis_unlink_trimmed(r, k);
+}
+
 int redis_cmd_ltrim(struct redis *r)
 {
 	struct redis_key k;
@@ -302,7 +316,9 @@ int redis_cmd_ltrim(struct redis *r)
 		return ret ?: (k.exists ? redis_touch(r, &k) : 0) ?: redis_reply_ok(r);
 	if (from == to)
 		ret = redis_remove(r, &k);
-	else if (2 * (to - from) < (s64)k.size)
+	else if (r->exact && k.size - (to - from) > REDIS_PORTION)
+		ret = keep_in_place(r, &k, from, to) ?: redis_save(r, &k);
+	else if (!r->exact && 2 * (to - from) < (s64)k.size)
 		ret = keep(r, &k, from, to) ?: redis_save(r, &k);
 	else
 		ret = remove_from_end(r, &k, false, k.size - to) ?:
@@ -354,7 +370,7 @@ int redis_cmd_linsert(struct redis *r)
 			ret = copy(r, &k, i - 1, &k, i);
 	}
 	k.size++;
-	return ret ?: put(r, &k, at, r->argv[4]) ?: redis_save(r, &k) ?: redis_reply_int(r, k.size);
+	return ret ?: put(r, &k, at, r->argv[4]) ?: save_grown(r, &k) ?: redis_reply_int(r, k.size);
 }
 
 /* The @count elements at one end of a list. */
@@ -370,7 +386,8 @@ static u64 index_from(const struct redis_key *k, bool left, u64 distance)
 }
 
 /* Walk through @part towards its end, remove up to @most matches, and move the others inwards. */
-static int remove_matches(struct redis *r, struct redis_key *k, struct end_part part, u64 most, u64 *gone)
+static int remove_matches(struct redis *r, struct redis_key *k, struct end_part part, u64 most,
+			  u64 *gone)
 {
 	u8 value[PBFT_KV_VALUE_MAX];
 	struct redis_str v;
@@ -411,7 +428,8 @@ static int find_matches(struct redis *r, const struct redis_key *k, bool left, u
 }
 
 /* Find the shortest part that has the matches to remove. @count is that of LREM. */
-static int find_part(struct redis *r, const struct redis_key *k, s64 count, u64 most, struct end_part *part)
+static int find_part(struct redis *r, const struct redis_key *k, s64 count, u64 most,
+		     struct end_part *part)
 {
 	const bool left = count >= 0;
 	u64 first, last = 0, from_far;

@@ -182,6 +182,12 @@ static inline void redis_id_key(u8 key[REDIS_ID_KEY], enum redis_record kind, u6
 	pbft_be32(key + 6, id);
 }
 
+/* The value of a REDIS_GARBAGE record. It ends after @type if all elements are dead. */
+struct redis_garbage {
+	u8 type;
+	__le64 first, size;	/* the positions of a trimmed list that must be spared */
+} __packed;
+
 #define REDIS_ITEM_KEY	18
 
 static inline void redis_item_key(u8 key[REDIS_ITEM_KEY], u64 id, u64 pos)
@@ -311,6 +317,12 @@ int redis_save(struct redis *r, struct redis_key *k);
  * too many to remove in a single operation.
  */
 int redis_unlink_elements(struct redis *r, const struct redis_key *k);
+/*
+ * The same for the records at the positions before and behind the list @k. Whenever a list has
+ * grown, redis_spare_elements() must take its new positions out of that.
+ */
+int redis_unlink_trimmed(struct redis *r, const struct redis_key *k);
+int redis_spare_elements(struct redis *r, const struct redis_key *k);
 /* If the key @k does not exist, initialize it as an empty hash or list of @type with a new id. */
 int redis_begin(struct redis *r, struct redis_key *k, enum redis_type type);
 
