@@ -182,8 +182,48 @@ def asynchronous(_):
     asyncio.run(run())
 
 
+def canceled(client):
+    """a canceled task drops what it has not sent, unless that releases a lease or a lock"""
+    async def run():
+        async with pbft.AsyncClient(timeout=LONG) as other:
+            lease = await other.grant(10 * LONG)
+            lock = await other.lock("canceled", ttl=10 * LONG).__aenter__()
+            puts = [other.txn([], [pbft.Put(f"c/{i:03}", bytes(30000))]) for i in range(600)]
+            kept, *tasks = map(asyncio.ensure_future, (
+                other.txn([], [pbft.Put("kept", "")]), *puts, other.revoke(lease),
+                lock.__aexit__(None)))
+            await asyncio.sleep(0)
+            for task in tasks:
+                task.cancel()
+            await asyncio.wait(tasks)
+            assert await kept
+            end = time.monotonic() + LONG
+            while {lease, lock.lease} & set(await other.leases()):
+                assert time.monotonic() < end
+            await other.txn([], [pbft.Put("c/last", "")])
+
+    asyncio.run(run())
+    assert client.range("c/", prefix=True, limit=1).count < 300
+
+
+def interrupted(client):
+    """an interrupted call drops what it has not sent"""
+    class Interrupts:
+        """The handler runs when the call begins to wait, just after it has queued its request."""
+        def __index__(self):
+            signal.raise_signal(signal.SIGINT)
+            return 0
+
+    handler = signal.signal(signal.SIGINT, signal.default_int_handler)
+    raises(KeyboardInterrupt, "", client.txn, [], [pbft.Put("i/a", "", lease=Interrupts())])
+    signal.signal(signal.SIGINT, handler)
+    client.txn([], [pbft.Put("i/b", "")])
+    assert [key for key, _ in client.list("i/")] == [b"i/b"]
+
+
 with pbft.Client(timeout=LONG) as shared:
-    for case in transactions, large, listing, watching, locks, lost, leases, asynchronous:
+    for case in (transactions, large, listing, watching, locks, lost, leases, asynchronous,
+                 canceled, interrupted):
         try:
             case(shared)
             print(0, case.__doc__, flush=True)

@@ -40,7 +40,8 @@ _FUNCTIONS = {
     "poll": (c_int, [c_void_p, c_uint64]),
     "strerror": (ctypes.c_char_p, [c_int]),
     "explain": (ctypes.c_char_p, [c_void_p, c_int]),
-    "submit": (c_int, [c_void_p, POINTER(c.Request), c_uint64, _DONE, c_void_p]),
+    "start": (c_int, [_HANDLE, c_void_p, POINTER(c.Request), c_uint64, c_void_p, _DONE, c_void_p]),
+    "cancel": (None, [c_void_p]),
     "response_free": (None, [POINTER(c.Response)]),
     "watch_open": (c_int, [_HANDLE, c_void_p, c.Slice, c.Slice, c_int64, ctypes.c_uint32, _UPDATED,
                            c_void_p]),
@@ -85,6 +86,11 @@ Steps = Generator[tuple[Signal, int], None, T]
 
 def deadline(timeout: Optional[float]) -> int:
     return NEVER if timeout is None else time.monotonic_ns() + nanoseconds(timeout)
+
+
+def _wait(timeout: Optional[float]) -> int:
+    """Return the timeout of a request, as libpbft takes it."""
+    return 0 if timeout is None else nanoseconds(timeout)
 
 
 def ttl_seconds(ttl: float) -> int:
@@ -259,7 +265,7 @@ class LockState(Subscription):
         """Release the lock. A timeout is not an error, because the lock then expires anyway."""
         handle = self.detach()
         try:
-            yield from self.owner.perform("lock_close", (handle,), timeout, lambda response: None)
+            yield from self.owner.perform("lock_close", (handle, _wait(timeout)), lambda r: None)
         except (LeaseNotFound, Timeout, Canceled):
             pass
 
@@ -371,8 +377,9 @@ class Coordinator:
 
     # ---- requests
 
-    def perform(self, function: str, arguments: tuple[Any, ...], timeout: Optional[float],
-                convert: Callable[[c.Response], T]) -> Steps[T]:
+    def perform(self, function: str, arguments: tuple[Any, ...],
+                convert: Callable[[c.Response], T], handle: Optional[c_void_p] = None) -> Steps[T]:
+        """If the caller stops waiting, cancel the request whose handle the function has set."""
         signal, number = Signal(), next(self.numbers)
         results: list[T] = []
         errors: list[Exception] = []
@@ -384,18 +391,25 @@ class Coordinator:
                 results.append(convert(response.contents))
             signal.set()
 
-        wait = 0 if timeout is None else nanoseconds(timeout)
-        self.check(self.call(function, *arguments, wait, self.done, number))
+        self.check(self.call(function, *arguments, self.done, number))
         self._pending[number] = finish
-        while not signal.is_set:
-            yield signal, NEVER
+        try:
+            while not signal.is_set:
+                yield signal, NEVER
+        finally:
+            if handle and number in self._pending and self.pid == os.getpid():
+                self.call("cancel", handle)
         if errors:
             raise errors[0]
         return results[0]
 
     def _submit(self, request: c.Request, timeout: Optional[float],
                 convert: Callable[[c.Response], T]) -> Steps[T]:
-        return self.perform("submit", (self.live(), byref(request)), timeout, convert)
+        handle = c_void_p()
+        arguments = byref(handle), self.live(), byref(request), _wait(timeout), None
+        # Others may be waiting for the end of a lease, even if this caller no longer does.
+        return self.perform("start", arguments, convert,
+                            None if request.type == c.REVOKE else handle)
 
     def run(self, request: mvcc.Request, timeout: Optional[float],
             flags: int = 0) -> Steps[mvcc.Result]:
@@ -432,5 +446,5 @@ class Coordinator:
                             lambda r: [r.leases[i] for i in range(r.n_leases)])
 
     def leader(self, name: Data, timeout: Optional[float]) -> Steps[Optional[mvcc.Record]]:
-        return self.perform("lock_holder", (self.live(), c.slice_of(name)), timeout,
+        return self.perform("lock_holder", (self.live(), c.slice_of(name), _wait(timeout)),
                             lambda r: next(iter(c.result(r)), None))
