@@ -62,11 +62,17 @@ void reply_nil(struct conn *c)
 
 /* ---- opening and closing --------------------------------------------------------- */
 
+/* An outstanding operation keeps @c for up to --timeout, so free the large buffers now. */
 static void drop(struct conn *c)
 {
 	if (c->fd >= 0)
 		close(c->fd);
 	c->fd = -1;
+	buf_free(&c->backlog);
+	buf_free(&c->out);
+	buf_free(&c->found);
+	c->gateway->held -= c->held;
+	c->held = 0;
 	c->gateway->sweep = true;
 }
 
@@ -132,14 +138,10 @@ static void free_conn(struct conn *c)
 	if (c->next)
 		c->next->prev = c->prev;
 	c->gateway->conns--;
-	c->gateway->held -= c->held;
 	resp_free(&c->resp);
-	buf_free(&c->backlog);
-	buf_free(&c->out);
 	buf_free(&c->op);
 	buf_free(&c->queue);
 	buf_free(&c->marks);
-	buf_free(&c->found);
 	free(c);
 }
 
@@ -191,10 +193,17 @@ void conn_close_all(struct gateway *f)
 
 /* ---- the limit on memory --------------------------------------------------------- */
 
+/* A buffer that is emptied in part keeps its memory, of which at least half has been used. */
+static size_t held_by(const struct buf *b)
+{
+	return max(b->len, b->cap / 2);
+}
+
 static void count_held(struct conn *c)
 {
-	const size_t held = c->backlog.len + c->out.len + c->op.len + c->queue.len + c->marks.len +
-			    c->found.len + c->resp.command.len;
+	const size_t held = held_by(&c->backlog) + held_by(&c->out) + held_by(&c->op) +
+			    held_by(&c->queue) + held_by(&c->marks) + held_by(&c->found) +
+			    held_by(&c->resp.command);
 
 	c->gateway->held += held - c->held;
 	c->held = held;
@@ -210,27 +219,25 @@ static void discard_backlog(struct conn *c)
 /* A connection that loses only its backlog still gets its replies, and then an error. */
 static void evict(struct conn *c)
 {
-	if (2 * c->backlog.len < c->held) {
-		peer_log(&c->peer, "the connection is closed: the buffers have reached their limit of %d MiB, and it holds most of that",
-			 HELD_MIB);
-		drop(c);
-		buf_free(&c->out);
-		buf_free(&c->found);
+	if (2 * held_by(&c->backlog) >= c->held) {
+		discard_backlog(c);
+		count_held(c);
+		return;
 	}
-	discard_backlog(c);
-	count_held(c);
+	peer_log(&c->peer, "the connection is closed: the buffers have reached their limit of %d MiB, and it holds the most",
+		 HELD_MIB);
+	drop(c);
 }
 
+/* This ends, because a closed connection counts for nothing, and so each eviction frees memory. */
 static void enforce_limit(struct gateway *f)
 {
 	while (f->held > (size_t)HELD_MIB << 20) {
-		struct conn *worst = NULL;
+		struct conn *worst = f->first;
 
 		for (struct conn *c = f->first; c; c = c->next)
-			if (c->fd >= 0 && (!worst || c->held > worst->held))
+			if (c->held > worst->held)
 				worst = c;
-		if (!worst)
-			return;
 		evict(worst);
 	}
 }
@@ -405,7 +412,8 @@ void conn_run(struct conn *c)
 	/* After the end of the input, close only when all commands have been answered. */
 	if (c->fd >= 0 && c->ended && !c->busy && !c->out.len)
 		drop(c);
-	count_held(c);
+	if (c->fd >= 0)
+		count_held(c);
 	enforce_limit(c->gateway);
 }
 
