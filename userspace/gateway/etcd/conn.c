@@ -232,6 +232,10 @@ static void run(struct conn *c)
 	free(c);
 }
 
+/*
+ * One turn of a connection can take tens of megabytes. So beyond the limit the others keep their
+ * places in the queue, until the event loop has called limits_enforce().
+ */
 void conn_run_ready(struct gateway *g)
 {
 	struct list_head turn;
@@ -244,7 +248,11 @@ void conn_run_ready(struct gateway *g)
 
 		list_del_init(&c->ready);
 		run(c);
+		if (g->buffers.bytes > BUFFERED_MAX)
+			break;
 	}
+	while (!list_empty(&turn))
+		list_move_tail(turn.prev, g->ready.next);
 }
 
 /* ---- timers, and stopping -------------------------------------------------------- */
