@@ -296,11 +296,17 @@ static void set_bytes(struct submitted *s, size_t bytes)
 }
 
 /* Whatever ends a lease, a lock or a candidacy must execute although its client has gone. */
+static bool releases(const struct method *m)
+{
+	return m->handle == lease_revoke || m->handle == election_unlock ||
+	       m->handle == election_resign;
+}
+
 void call_cancel(struct call *call)
 {
 	struct submitted *s;
 
-	if (list_empty(&call->submitted) || strcmp(call->method->service, "KV"))
+	if (list_empty(&call->submitted) || releases(call->method))
 		return;
 	list_for_each_entry(s, &call->submitted, node) {
 		pbft_mvcc_cancel(s->pending);
