@@ -127,6 +127,11 @@ bool pbft_client_ignored(const struct pbft_client *c)
 	return false;
 }
 
+bool pbft_client_waits_for_share(struct pbft_client *c)
+{
+	return false;
+}
+
 const char *pbft_client_strerror(int err)
 {
 	return "an error";

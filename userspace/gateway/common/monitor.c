@@ -92,6 +92,9 @@ static void update(struct monitor *m, u64 now)
 void monitor_answered(struct monitor *m, bool ordered)
 {
 	m->answered_at = now_ns();
+	/* Reads return first after an outage. That does not mean that the replicas fail to order. */
+	if (cluster_lacks_quorum(m) && m->probe[PROBE_ORDER].since)
+		m->probe[PROBE_ORDER].since = m->answered_at;
 	if (ordered)
 		m->ordered_at = m->answered_at;
 	if (m->state != CLUSTER_SERVES)
@@ -136,6 +139,19 @@ void monitor_probed(struct monitor *m, enum probe_kind kind, enum probe_result r
 	update(m, m->answered_at);
 }
 
+static void log_new_session(struct monitor *m)
+{
+	struct pbft_client_stats stats = { 0 };
+
+	pbft_client_stats(m->client, &stats);
+	if (m->too_large != stats.abandoned - stats.reverted)
+		report_error("the cluster works, but a large request does not reach it, so the gateway has given that up; if the path loses large datagrams, lower Mtu");
+	if (m->reverted != stats.reverted)
+		report_error("the replicas have gone back to an earlier state, so the gateway begins a new session");
+	m->too_large = stats.abandoned - stats.reverted;
+	m->reverted = stats.reverted;
+}
+
 /* An idle cluster should stay idle, so a probe is ordered only once somebody has asked. */
 void monitor_tick(struct monitor *m, bool idle, u64 now)
 {
@@ -145,6 +161,7 @@ void monitor_tick(struct monitor *m, bool idle, u64 now)
 	if (ordering)
 		probe(m, PROBE_ORDER, PROBE_INTERVAL, now);
 	update(m, now);
+	log_new_session(m);
 }
 
 int monitor_readiness(struct monitor *m)

@@ -16,6 +16,10 @@
 /* A probe that has no answer after this time means an outage. */
 #define OUTAGE_TIME	(5 * NSEC_PER_SEC)
 
+/* What -ESTALE means. The gateway then exits. */
+#define SAME_CLIENT_TEXT \
+	"another program uses the same client id: give each program its own id and key"
+
 enum cluster_state {
 	CLUSTER_UNKNOWN,
 	CLUSTER_SERVES,
@@ -44,6 +48,7 @@ struct monitor {
 	bool revoked, wrong_service;
 	u64 answered_at, ordered_at;
 	u64 share_logged_at;
+	u64 reverted, too_large;	/* the sessions that @client has given up, by cause */
 	struct probe {
 		u64 since;	/* from then on we have waited for an answer; 0: we do not */
 		u64 sent_at;

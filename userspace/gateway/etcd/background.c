@@ -56,7 +56,7 @@ static void note(struct gateway *g, int err, s64 revision, bool ordered)
 		monitor_answered(&g->monitor, ordered);
 	follow_state(g);
 	if (err == -ESTALE && !g->monitor.revoked)
-		g->failed = "another program uses the same client id";
+		g->failed = SAME_CLIENT_TEXT;
 	g->revision = max(g->revision, revision);
 }
 
@@ -165,21 +165,6 @@ static void compact(struct gateway *g, u64 now)
 	g->sampled_at = now;
 }
 
-static void notice_new_session(struct gateway *g)
-{
-	struct pbft_client_stats stats = { 0 };
-
-	pbft_client_stats(g->client, &stats);
-	if (g->too_large != stats.abandoned - stats.reverted)
-		report_error("the cluster works, but a large request does not reach it, so the gateway has given that up; if the path loses large datagrams, lower Mtu");
-	g->too_large = stats.abandoned - stats.reverted;
-	if (g->reverted == stats.reverted)
-		return;
-	g->reverted = stats.reverted;
-	report_error("the replicas have gone back to an earlier state, so the gateway begins a new session and ends its watches");
-	forget_revisions(g);
-}
-
 static void follow_limit(struct gateway *g, u64 now)
 {
 	if (now < g->limit_due || !g->monitor.answered_at || cluster_lacks_quorum(&g->monitor))
@@ -190,9 +175,12 @@ static void follow_limit(struct gateway *g, u64 now)
 
 void background_tick(struct gateway *g, u64 now)
 {
+	const u64 reverted = g->monitor.reverted;
+
 	monitor_tick(&g->monitor, !g->n_conns && !g->retention, now);
 	follow_state(g);
-	notice_new_session(g);
+	if (g->monitor.reverted != reverted)
+		forget_revisions(g);
 	follow_limit(g, now);
 	compact(g, now);
 }

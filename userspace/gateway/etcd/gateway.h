@@ -136,7 +136,6 @@ struct gateway {
 	struct list_head health_checks;	/* the calls that wait for monitor_readiness() */
 	s64 revision;			/* latest revision that the cluster has reported */
 	s64 probed_revision;		/* @revision at the last probe */
-	u64 reverted, too_large;	/* the sessions that @client has given up, by cause */
 	u64 size, limit, limit_due;	/* of the store, in bytes; when to ask for the limit */
 	bool full;			/* the cluster says that its store is full */
 	bool write_refused;		/* for lack of space, and the size has not changed since */

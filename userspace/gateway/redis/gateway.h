@@ -160,7 +160,6 @@ void op_send(struct conn *c, answer_fn answer);
  */
 void op_send_waiting(struct gateway *f);
 /* Return CLOCK_MONOTONIC in ns, the clock that libpbft uses for deadlines. */
-uint64_t op_now(void);
 /* The answer_fn for commands that were forwarded unchanged: pass their replies to the client. */
 void op_answered(struct conn *c, const struct answer *a);
 

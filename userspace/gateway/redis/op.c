@@ -13,17 +13,6 @@
 #include "gateway.h"
 #include "lib/util/clock.h"
 
-static const char same_client[] =
-	"another program uses the same client id: give each program its own id and key";
-
-uint64_t op_now(void)
-{
-	struct timespec ts;
-
-	clock_gettime(CLOCK_MONOTONIC, &ts);
-	return ts.tv_sec * 1000000000ull + ts.tv_nsec;
-}
-
 /*
  * Return the length of the header that precedes an operation's commands: our clock, the opcode, the
  * flags, and a string with the watched keys and their checksums.
@@ -51,7 +40,7 @@ static void begin(struct conn *c)
 	c->atomic = false;
 	c->optional = false;
 	/* Who reads one key with an expiry time is likely to read more, so save the question. */
-	c->needs_clock = c->clock_asked_at && op_now() < c->clock_asked_at + NSEC_PER_SEC;
+	c->needs_clock = c->clock_asked_at && now_ns() < c->clock_asked_at + NSEC_PER_SEC;
 	c->part_len = 0;
 }
 
@@ -173,10 +162,10 @@ static void handle_result(struct conn *c, uint8_t status, const uint8_t *data, u
 	pbft_kv_read_init(&r, data, len);
 	if (status == PBFT_REFUSED && pbft_is_busy_text(data, len)) {
 		c->needs_clock = true;
-		c->clock_asked_at = op_now();
+		c->clock_asked_at = now_ns();
 		op_send(c, c->answer);
 	} else if (status == PBFT_REFUSED && c->has_clock && len && *data == PBFT_KV_INVALID) {
-		c->gateway->no_clock_until = op_now() + NSEC_PER_SEC;
+		c->gateway->no_clock_until = now_ns() + NSEC_PER_SEC;
 		op_send(c, c->answer);
 	} else if (status == PBFT_REFUSED) {
 		refused(c, (const char *)data, len);
@@ -202,11 +191,11 @@ static void done(void *arg, int err, uint8_t status, const void *result, uint32_
 
 	c->busy = false;
 	if (err == -ESTALE)
-		f->failed = same_client;
+		f->failed = SAME_CLIENT_TEXT;
 	if (err == -ECANCELED)	/* the gateway is exiting */
 		return;
 	note_result(f, c->writes, err, status, result, len);
-	latencies_add(&f->latencies, op_now() - c->since);
+	latencies_add(&f->latencies, now_ns() - c->since);
 	f->failures += !!err;
 	if (c->fd < 0) {
 		f->sweep = true;
@@ -236,7 +225,7 @@ static int submit(struct conn *c)
 	const size_t len = c->part_len ?: c->op.len;
 	size_t skip;
 
-	c->has_clock = wanted && op_now() >= f->no_clock_until;
+	c->has_clock = wanted && now_ns() >= f->no_clock_until;
 	skip = c->has_clock ? 0 : PBFT_REDIS_CLOCK_LEN;
 	memcpy(c->op.data + 1, &clock, sizeof(clock));
 	c->op.data[PBFT_REDIS_CLOCK_LEN + 1] = (c->proto == 3 ? PBFT_REDIS_RESP3 : 0) |
@@ -263,7 +252,7 @@ static void sent(struct conn *c, int err)
 	c->busy = false;
 	c->gateway->failures++;
 	if (err == -ESTALE)
-		c->gateway->failed = same_client;
+		c->gateway->failed = SAME_CLIENT_TEXT;
 	failed(c, err == -EMSGSIZE ? "ERR a command has at most 60 KiB" :
 		  err == -ESTALE ? "ERR another program uses the same client id" :
 		  err == -ETIMEDOUT ? "ERR the cluster does not answer: this was not executed" :
@@ -276,7 +265,7 @@ void op_send(struct conn *c, answer_fn answer)
 
 	c->answer = answer;
 	c->busy = true;
-	c->since = op_now();
+	c->since = now_ns();
 	if (!err)
 		err = c->gateway->waiting ? -EAGAIN : submit(c);
 	if (err == -EAGAIN)
@@ -297,7 +286,7 @@ void op_send_waiting(struct gateway *f)
 
 	while ((c = f->waiting)) {
 		err = c->fd < 0 ? 0 : submit(c);
-		if (err == -EAGAIN && op_now() - c->since >= timeout_of(c))
+		if (err == -EAGAIN && now_ns() - c->since >= timeout_of(c))
 			err = -ETIMEDOUT;
 		if (err == -EAGAIN)
 			break;
