@@ -70,5 +70,10 @@ def expiry() -> None:
     assert r.pipeline([("set", "a", 1, "px", 900000), ("pttl", "a")])[1] <= 900000
 
 
+def scan_expiring() -> None:
+    r.pipeline([("set", "a", 1), ("set", "z", 1, "ex", 100000)])
+    assert other("scan", 0) == ["0", ["a", "z"]]
+
+
 r("flushall")
 globals()[sys.argv[1]]()

@@ -34,6 +34,8 @@ exact failed_watch
 ok $? "a WATCH that fails aborts its transaction"
 exact expiry
 ok $? "a key ends on time"
+exact scan_expiring
+ok $? "a key with an expiry time does not end the page of a SCAN"
 
 if command -v redis-server >/dev/null; then
 	redis-server --port 0 --unixsocket server --save '' >server.log 2>&1 &

@@ -67,6 +67,8 @@ void op_add_tokens(struct conn *c, const struct token *tokens, uint32_t count, b
 	for (i = 0; i < count; i++)
 		buf_add_string(&c->op, tokens[i].s, tokens[i].len);
 	c->writes = writes;
+	/* Without it, a scan would end its page before the first key that has an expiry time. */
+	c->needs_clock = true;
 	c->n = 1;
 }
 
