@@ -56,11 +56,12 @@ class Raw:
         if settle:
             self.next(h2.events.WindowUpdated)
 
-    def call(self, method: str, data: bytes, end: bool = True, authority: str = "t") -> int:
+    def call(self, method: str, data: bytes, end: bool = True, authority: str = "t",
+             package: str = "etcdserverpb") -> int:
         stream = int(self.h2.get_next_available_stream_id())
         self.h2.send_headers(stream, [(":method", "POST"), (":scheme", "http"),
                                       (":authority", authority),
-                                      (":path", "/etcdserverpb." + method),
+                                      (":path", f"/{package}.{method}"),
                                       ("content-type", "application/grpc")])
         self.h2.send_data(stream, data, end)
         return stream
