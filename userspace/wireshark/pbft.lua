@@ -195,7 +195,7 @@ flags("status", 4, {
 })
 
 integer("report.kind", 1, "Kind", base.DEC, { "survey", "ask", "answer", "large" })
-integer("report.client_drop", 1, "Why the client was refused")
+integer("report.client_drop", 1, "Why the client was refused (255: the asker waits for its share)")
 integer("report.flags", 2, "Flags", base.HEX)
 integer("report.heard", 4, "Heard, ms ago")
 for name in (REPORT .. " " .. SETTINGS):gmatch("%S+") do

@@ -35,8 +35,13 @@ enum pbft_report_kind {
  */
 #define PBFT_RPF_WEIGHTED	0x400
 #define PBFT_RPF_OPEN		0x800	/* the cluster file enables OpenClients */
-/* In the answer to a client: a request of its key waits, and so does its role for its share. */
-#define PBFT_RPF_HELD_BACK	0x1000
+/* The other four bits are Turn: see PBFT_RPF_TURN. */
+
+/*
+ * The @client_drop of an answer to a client whose request waits for its role's share. @client is then
+ * 0, so that older releases ignore it.
+ */
+#define PBFT_REPORT_HELD_BACK	0xff
 
 /* Indexes of the cluster file's settings that a health REPORT carries. */
 enum pbft_setting {

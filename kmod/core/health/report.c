@@ -249,8 +249,12 @@ void pbft_report_recv(struct pbft_monitor *w, const struct pbft_core *c, u64 now
 	pbft_monitor_received(w, now, from);
 	if (asks)
 		out->answer = build_report(w, c, now, PBFT_REPORT_ANSWER, le64_to_cpu(m->hdr.seq));
-	if (from >= w->n && out->answer && pbft_share_holds_back(c, from, now))
-		((struct pbft_report *)out->answer->data)->flags |= cpu_to_le16(PBFT_RPF_HELD_BACK);
+	if (from >= w->n && out->answer && pbft_share_holds_back(c, from, now)) {
+		struct pbft_report *answer = (struct pbft_report *)out->answer->data;
+
+		answer->client = 0;
+		answer->client_drop = PBFT_REPORT_HELD_BACK;
+	}
 	if (from >= w->n)
 		return;
 	w->peer[from].small += asks && w->peer[from].small < MISSES;

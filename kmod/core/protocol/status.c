@@ -253,8 +253,8 @@ static void answer_votes(struct pbft_core *c, const struct requester *a)
 
 		/*
 		 * A peer that has committed the batch in an earlier view asks for no votes. But we
-		 * may need its COMMIT in this view, for which it needs our PREPARE. After a restart,
-		 * the slots up to last_committed need none, although they are not marked so.
+		 * may need its COMMIT in this view, for which it needs our PREPARE. After a
+		 * restart, the slots up to last_committed need none, but are not marked so.
 		 */
 		if (s && state == PBFT_STB_COMMITTED && seq <= c->nv_max && !s->committed &&
 		    seq > c->last_committed && !(s->commit_seen & BIT_ULL(a->id)))

@@ -43,7 +43,7 @@ void pbft_share_committed(struct pbft_client_key *key, u64 seq, u32 requests)
 	key->share_round = s->round + 1;
 }
 
-/* The role's requests must have executed lately, or else something other than the share holds them. */
+/* If the role's requests have not executed lately, something other than the share holds them. */
 bool pbft_share_holds_back(const struct pbft_core *c, u32 client, u64 now)
 {
 	const struct pbft_client *owner = pbft_client_or_owner(c, client), *cl;

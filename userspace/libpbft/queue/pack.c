@@ -179,26 +179,26 @@ static void packed_answered(struct queue *q, u64 parts, u32 first, u8 status, vo
 				 len);
 }
 
-void pbft_pack_finished(struct queue *q, struct cargo cargo, const struct outcome *o)
+void pbft_pack_finished(struct queue *q, struct cargo load, const struct outcome *o)
 {
-	if (cargo.kind == CARGO_PACKED)
-		packed_answered(q, cargo.parts, index_of(cargo.op), o->status, o->result, o->len);
-	else if (cargo.kind == CARGO_DEFERRED)
-		fetched(q, cargo.op, o->status, o->result, o->len);
+	if (load.kind == CARGO_PACKED)
+		packed_answered(q, load.parts, index_of(load.op), o->status, o->result, o->len);
+	else if (load.kind == CARGO_DEFERRED)
+		fetched(q, load.op, o->status, o->result, o->len);
 	else
 		query_answered(q->packer, o->status, o->result, o->len);
 }
 
-void pbft_pack_lost(struct queue *q, struct cargo cargo, int err)
+void pbft_pack_lost(struct queue *q, struct cargo load, int err)
 {
 	struct packer *k = q->packer;
 
-	if (cargo.kind == CARGO_DEFERRED)
-		pbft_part_finish(q, &k->ordered, cargo.op, -ENODATA, 0, NULL, 0);
-	else if (cargo.kind == CARGO_QUERY)
+	if (load.kind == CARGO_DEFERRED)
+		pbft_part_finish(q, &k->ordered, load.op, -ENODATA, 0, NULL, 0);
+	else if (load.kind == CARGO_QUERY)
 		k->asking = false;
-	for (u32 i = 0; i < hweight64(cargo.parts); i++)
-		pbft_part_finish(q, &k->ordered, index_of(cargo.op + i), err, 0, NULL, 0);
+	for (u32 i = 0; i < hweight64(load.parts); i++)
+		pbft_part_finish(q, &k->ordered, index_of(load.op + i), err, 0, NULL, 0);
 }
 
 void pbft_pack_abandon(struct queue *q)

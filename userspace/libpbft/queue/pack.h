@@ -146,9 +146,9 @@ bool pbft_pack_is_due(const struct queue *q);
  * several packed operations, fetches a result that did not fit in its reply, or asks whether the
  * cluster supports packing.
  */
-void pbft_pack_finished(struct queue *q, struct cargo cargo, const struct outcome *o);
+void pbft_pack_finished(struct queue *q, struct cargo load, const struct outcome *o);
 /* Fail the operations of such a request with @err. */
-void pbft_pack_lost(struct queue *q, struct cargo cargo, int err);
+void pbft_pack_lost(struct queue *q, struct cargo load, int err);
 /* Fail those whose results have not been fetched yet. */
 void pbft_pack_abandon(struct queue *q);
 

@@ -16,7 +16,8 @@ struct health_query {
 	u64 asked, seq;		/* time and number of the last query */
 	u64 until;		/* when the reports expire */
 	u64 by_tcp;		/* the voters whose daemons have answered by TCP meanwhile */
-	u64 held_back_at[PBFT_N_MAX];	/* when each last report came, if it has PBFT_RPF_HELD_BACK */
+	u64 heard_at[PBFT_N_MAX];	/* when each replica's last report came */
+	u64 held_back;		/* the replicas whose last report has PBFT_REPORT_HELD_BACK */
 	struct pbft_report request;
 	struct pbft_health_query reports;
 };
@@ -73,7 +74,9 @@ void pbft_session_reported(struct session *s, const struct pbft_report *m,
 
 	if (!q || m->kind != PBFT_REPORT_ANSWER || head->seq != q->seq)
 		return;
-	q->held_back_at[head->sender] = le16_to_cpu(m->flags) & PBFT_RPF_HELD_BACK ? now : 0;
+	q->heard_at[head->sender] = now;
+	q->held_back &= ~BIT_ULL(head->sender);
+	q->held_back |= (u64)(m->client_drop == PBFT_REPORT_HELD_BACK) << head->sender;
 	/*
 	 * @now is monotonic time while m->clock is wall-clock time, so clock_ahead is off by a
 	 * constant. That is harmless, because only the differences between the replicas' values are
@@ -93,8 +96,10 @@ bool pbft_session_is_held_back(const struct session *s, u64 since)
 
 	/* The clients of a transport share the reports, which are about the one that has asked. */
 	for (u32 i = 0; q && s->pool->query_client == s->channel->id && i < s->channel->n; i++)
-		who |= (u64)(q->held_back_at[i] > since) << i;
-	return pbft_has_honest(&s->accept->voters, who);
+		who |= (u64)(q->heard_at[i] > since) << i;
+	/* Without a quorum, the request would wait even if the role had no share. */
+	return who && pbft_is_quorum(&s->accept->voters, who) &&
+	       pbft_has_honest(&s->accept->voters, who & q->held_back);
 }
 
 /*
