@@ -8,6 +8,7 @@ NEVER = {
     "unit-test-inih": "it runs none of the programs",
     "unit-test-tools": "it runs none of the programs",
     "user-core-files": "a sanitizer turns core files off, so the test could not fail",
+    "user-costs": "it loads libpbft into Python, and a sanitizer changes no count",
     "user-headers-together": "it runs none of the programs",
     "user-torture-checkers": "it takes its programs from the ordinary build",
 }
