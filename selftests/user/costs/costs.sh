@@ -59,4 +59,7 @@ rows tool kv
 begin redis
 serve pbft-redis ./redis.sock
 rows redis redis.sock
+
+begin "exec:$USER_TEST/selftests/user/costs/publisher.py"
+rows service
 done_testing

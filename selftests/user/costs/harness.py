@@ -9,6 +9,7 @@ import inspect
 import os
 import re
 import string
+import subprocess
 import time
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
@@ -67,6 +68,14 @@ def source(path: str) -> str:
     return (TOP / path).read_text("utf-8")
 
 
+def tool(words: str, *more: str) -> str:
+    """Run pbft-kv."""
+    done = subprocess.run(["pbft-kv", "-t", str(WAIT_MAX), *words.split(), *more], text=True,
+                          capture_output=True, timeout=5 * WAIT_MAX, check=False)
+    assert not done.returncode, done.stderr
+    return done.stdout or "done"
+
+
 class Table:
     def __init__(self, interface: str, rows: Sequence[Row],
                  perform: Callable[[str], object] = lambda text: False) -> None:
@@ -84,7 +93,7 @@ class Table:
             print(name, "has no row" if name in offered else "has a row, but does not exist")
         self.report(listed == offered, f"the table has all {len(offered)} commands")
         for reason, others in unmeasured.items():
-            print(f"not counted, because {reason}: {' '.join(others.split())}")
+            print(f"not in this table, because {reason}: {' '.join(others.split())}")
 
     def prepare(self, row: Row, fixture: Any) -> Callable[[], object]:
         action = row.action

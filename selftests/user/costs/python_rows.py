@@ -111,7 +111,7 @@ def opens_and_closes(like: Any) -> bool:
     return bool(known)
 
 
-UNMEASURED = {"it needs a service of the user's own": "follow"}
+UNMEASURED = {"service_rows.py has it": "follow"}
 
 for kind in pbft.Client, pbft.AsyncClient:
     client: Any = kind(timeout=WAIT_MAX)

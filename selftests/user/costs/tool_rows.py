@@ -1,22 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0
 """The costs of pbft-kv. The argument is the cluster's service, mvcc or kv."""
 import re
-import subprocess
 import sys
 from functools import cached_property
 from pathlib import Path
 
-from harness import LOCAL, READ, WAIT_MAX, WRITE, Need, Row, Table, source, writes
+from harness import LOCAL, READ, WRITE, Need, Row, Table, source, tool, writes
 from store import (ARCHIVE, KEY, KEYS, LEADER, LEASE_KEYS, LEASES, LOCK, READ_VALUE, RECEIPT,
                    RECORD, RECORDS, SIZE, TTL, WRITE_RECORDS, WRITE_VALUE, Store, many_reads,
                    numbers, records)
-
-
-def tool(arguments: str) -> str:
-    done = subprocess.run(["pbft-kv", "-t", str(WAIT_MAX), *arguments.split()], text=True,
-                          capture_output=True, timeout=5 * WAIT_MAX, check=False)
-    assert not done.returncode, done.stderr
-    return done.stdout or "done"
 
 
 def file(line: str, pairs: list[tuple[str, str]], head: str = "") -> str:
@@ -110,7 +102,7 @@ MVCC = [
     Row("compact", WRITE, "compact {revision}"),
 ]
 UNMEASURED = {
-    "they need a service of the user's own": "call follow",
+    "service_rows.py has them": "call follow",
     "it renews by the clock for ever, with a call that libpbft's table has": "lease-keep-alive",
 }
 
