@@ -96,6 +96,10 @@ class Data:
         return self.make("rpush", "e%05d", self.n)
 
     @property
+    def long_list(self) -> str:
+        return self.make("rpush", "e%05d", 2 * self.n)
+
+    @property
     def new_hash(self) -> str:
         return self.make("hset", "e%05d 1", self.n)
 
@@ -215,6 +219,8 @@ ROWS = [
     row(WRITE, "linsert {ends} after first v"),
     row(WRITE, "ltrim {ends} 1 -2"),
     row(WRITE, "ltrim {new_list} 0 9", "to a few elements"),
+    row(WRITE, "ltrim {long_list} 0 {n}", "to a half"),
+    row(WRITE, "ltrim {long_list} 2 -{n}", "to just under a half"),
 
     row(VALUE_MOVED, "multi; set {new} {value}; incr counter; exec"),
     row(LOCAL, "multi; set {new} {value}; discard"),
