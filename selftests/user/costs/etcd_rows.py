@@ -7,11 +7,12 @@ import json
 import re
 import sys
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from harness import LOCAL, READ, WAIT_MAX, WRITE, Need, Row, Table, source, writes
 from store import (KEYS, LEADER, LEASE_KEYS, LEASE_STATUS, LEASES, PART, READ_VALUE, RECORD,
-                   RECORDS, SIZE, TTL, WRITE_VALUE, Store, records)
+                   RECORDS, SIZE, TTL, WRITE_VALUE, Store, client, records)
 
 BYTES = "key", "range_end", "value", "name"
 
@@ -72,7 +73,26 @@ def puts(prefix: str, count: int) -> list[Any]:
     return [{"request_put": {"key": key, "value": value}} for key, value in records(prefix, count)]
 
 
+def take_turns(name: str, leases: list[int]) -> bool:
+    """Let a waiter for each lease queue for the lock, and then take and release it."""
+    def turn(lease: int) -> Any:
+        call("lock/lock", name=name, lease=lease)
+        return call("lock/unlock", key=f"{name}/{lease:x}")
+
+    call("lock/lock", name=name, lease=leases[0])
+    with ThreadPoolExecutor(len(leases)) as pool:
+        with client.watch(name + "/", prefix=True) as arrivals:
+            turns = pool.map(turn, leases[1:])
+            queued = all(arrivals.next(WAIT_MAX) for _ in leases[1:])
+        call("lock/unlock", key=f"{name}/{leases[0]:x}")
+        return all(turns) and queued
+
+
 class Contenders(Store):
+    @property
+    def waiters(self) -> list[int]:
+        return [client.grant(TTL) for _ in range(self.few)]
+
     @property
     def leader(self) -> dict[str, Any]:
         """The leader of an election in which n other candidates have their keys."""
@@ -88,6 +108,18 @@ ROWS = [
     Row("Range: keys only", KEYS, lambda keys, n: found(keys, keys_only=True) == n),
     Row("Range: count only", READ, lambda keys: found(keys, count_only=True) == 0),
     Row("Range: the first key", READ, lambda keys: found(keys, limit=1) == 1),
+    Row("Range: the last key", READ,
+        lambda keys: found(keys, limit=1, sort_order="DESCEND") == 1),
+    Row("Range: the oldest key", READ,
+        lambda keys: found(keys, limit=1, sort_target="CREATE", sort_order="ASCEND") == 1),
+    Row("Range: the latest change", READ,
+        lambda keys: found(keys, limit=1, sort_target="MOD", sort_order="DESCEND") == 1),
+    Row("Range: the highest version", READ,
+        lambda keys: found(keys, limit=1, sort_target="VERSION", sort_order="DESCEND") == 1),
+    Row("Range: changed since a revision", READ,
+        lambda keys, revision: found(keys, min_mod_revision=revision) == 0),
+    Row("Range: created until a revision", READ,
+        lambda keys: found(keys, max_create_revision=1) == 0),
     Row("Range: the least value", RECORDS._replace(excess="the client sorts by value"),
         lambda keys: found(keys, limit=1, sort_target="VALUE", sort_order="ASCEND") == 1),
     Row("Put", WRITE_VALUE, lambda new, value: call("kv/put", key=new, value=value)),
@@ -134,6 +166,8 @@ ROWS = [
     # A probe is ordered, unless a write has just succeeded.
     Row("/health /readyz: ten of each, after a write", Need(5),
         lambda new: call("kv/put", key=new) and all(map(page, ["/health", "/readyz"] * 10))),
+    Row("Lock Unlock: a tenth as many waiters", Need(1, 250, 0.2),
+        lambda new, waiters: take_turns(new + "lock", waiters)),
     Row("LeaseTimeToLive", LEASE_STATUS,
         lambda lease: call("lease/timetolive", ID=lease)["grantedTTL"]),
     Row("LeaseTimeToLive: with keys", LEASE_KEYS,

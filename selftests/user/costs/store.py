@@ -7,7 +7,7 @@ import subprocess
 from functools import cached_property
 
 import pbft
-from harness import WAIT_MAX, Need, reads, writes
+from harness import READ, WAIT_MAX, Need, reads, writes
 
 SIZE = 100
 TTL = 3600      # so long that no lease ends, or is renewed, during the test
@@ -16,7 +16,7 @@ KEY, RECORD, PART = 100, 300, 55
 
 KEYS, RECORDS, READ_VALUE, LEASES = reads(KEY), reads(RECORD), reads(PART), reads(2)
 WRITE_RECORDS, WRITE_VALUE = writes(RECORD), Need(1, PART)
-LEADER = Need(0, 10, excess="the client finds the oldest of all candidates")
+LEADER = READ
 
 
 def many_reads(each: float) -> Need:
