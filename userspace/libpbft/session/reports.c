@@ -37,7 +37,7 @@ void pbft_session_ask_reports(struct session *s, u64 until, u64 now)
 	}
 	q->by_tcp |= pool->reached;
 	if (pool->query_client != s->channel->id)
-		memset(q->held_back_at, 0, sizeof(q->held_back_at));
+		q->held_back = 0;
 	pool->query_client = s->channel->id;
 	q->reports.n = s->channel->n;
 	q->asked = now;
