@@ -38,8 +38,8 @@ enum pbft_report_kind {
 /* The other four bits are Turn: see PBFT_RPF_TURN. */
 
 /*
- * The @client_drop of an answer to a client whose request waits for its role's share. @client is then
- * 0, so that older releases ignore it.
+ * The @client_drop of an answer to a client whose request waits for its role's share. @client is
+ * then 0, so that older releases ignore it.
  */
 #define PBFT_REPORT_HELD_BACK	0xff
 
