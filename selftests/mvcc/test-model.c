@@ -384,7 +384,7 @@ static void check_purged(void)
 	}
 	ok(direct_records(MVCC_HEAD) == keys && direct_records(MVCC_EVENT) == keys + last &&
 	   direct_records(MVCC_ATTACHED) == leased && direct_records(MVCC_VALUE_PIECE) <= 2 * (keys + 1) &&
-	   !direct_records(MVCC_DELETED_HEAD) && !direct_records(MVCC_DELETED_NODE) &&
+	   !direct_records(MVCC_DELETED_HEAD) &&
 	   !direct_records(MVCC_NODE) && !direct_records(MVCC_ATTACHED_LONG) &&
 	   !direct_records(MVCC_UPLOAD) && !direct_records(MVCC_UPLOAD_PIECE),
 	   "compaction leaves only the %u current keys", keys);

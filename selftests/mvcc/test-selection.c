@@ -21,12 +21,12 @@ static void count_answer(void *arg, int err, struct pbft_mvcc_response *res)
 	pbft_mvcc_response_free(res);
 }
 
-/* Keys of 600 bytes share a link of the trie. */
+/* Long keys differ at their beginning, so that each has its own links. */
 static struct pbft_slice key_of(u32 i, u32 len)
 {
 	static char key[1024];
 
-	return (struct pbft_slice){ key, sprintf(key, "k%0*u", len - 1, i) };
+	return (struct pbft_slice){ key, sprintf(key, "k%07u%.*u", i, len - 8, 0) };
 }
 
 /* Put @count keys, either the first ones in order, or random ones. */
@@ -116,8 +116,9 @@ static u32 work_of_list(void)
 	return direct.largest_batch;
 }
 
-static void test_deleted_keys(u32 len)
+static void test_deleted_keys(void)
 {
+	const u32 len = 8;
 	s64 before;
 	u32 fresh;
 
@@ -128,11 +129,20 @@ static void test_deleted_keys(u32 len)
 	before = direct_revision();
 	CALL(PBFT_MVCC_DELETE, ALL);
 	fill(1, len, false);
-	ok(fresh != U32_MAX && work_of_list() == fresh,
-	   "1000 deleted keys of %u bytes add nothing to the work of a list", len);
+	ok(fresh != U32_MAX && work_of_list() == fresh, "deleted keys add no work to a list");
 	ok(!CALL(PBFT_MVCC_RANGE, ALL, .revision = before) && direct_response->n_kvs == 1000 &&
 	   !CALL(PBFT_MVCC_RANGE, .key = key_of(5, len), .revision = before) &&
 	   direct_response->n_kvs == 1, "an earlier revision still has them");
+	direct_close();
+}
+
+static void test_deleted_long_keys(void)
+{
+	direct_open(1ull << 32);
+	fill(100, 1000, false);
+	CALL(PBFT_MVCC_DELETE, ALL);
+	fill(1, 8, false);
+	ok(work_of_list() > 100 * MVCC_SEEK, "a walk is charged for the links of deleted long keys");
 	direct_close();
 }
 
@@ -148,7 +158,7 @@ int main(void)
 	test_same_as_client();
 	test_bytes();
 	direct_close();
-	test_deleted_keys(8);
-	test_deleted_keys(600);
+	test_deleted_keys();
+	test_deleted_long_keys();
 	return done_testing();
 }

@@ -8,8 +8,9 @@
  *
  * Each write of a long key rewrites its links. That wakes the polls which wait for the first one.
  *
- * From cluster version 7 on, a deletion moves the head to a second index, whose keys differ only in
- * their first byte. A walk over the present keys thus costs the same however many were deleted.
+ * From cluster version 7 on, a deletion moves the head of a short key to a second index. A walk
+ * over the present keys thus costs the same however many were deleted. Long keys stay, because
+ * every link must lead to a head, or else one step of a walk could pass any number of links.
  */
 #include "mvcc.h"
 
@@ -53,8 +54,14 @@ struct mvcc_key *mvcc_head_key(struct mvcc_key *k, struct mvcc_pos node, u32 lev
 /* Given the key @k of a head, build the key that it has in the index of deleted keys. */
 static struct mvcc_key *deleted_key(struct mvcc_key *to, const struct mvcc_key *k)
 {
-	mvcc_key(to, k->b[0] == MVCC_HEAD ? MVCC_DELETED_HEAD : MVCC_DELETED_NODE);
-	return mvcc_key_bytes(to, (struct pbft_slice){ k->b + 1, k->len - 1 });
+	return mvcc_key_bytes(mvcc_key(to, MVCC_DELETED_HEAD),
+			      (struct pbft_slice){ k->b + 1, k->len - 1 });
+}
+
+/* The empty key is only ever deleted, and its head must change to wake the polls. */
+static bool moves(const struct mvcc *m, struct pbft_slice key)
+{
+	return mvcc_has(m, SELECTION) && key.len && !mvcc_is_long(key);
 }
 
 static struct mvcc_pos node_of(const struct link *l)
@@ -81,7 +88,7 @@ int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v)
 		err = follow(m, key, level++, &l, &k);
 	if (!err) {
 		err = mvcc_load(m, mvcc_head_key(&k, node_of(&l), level, key), &value);
-		if (err == -ENOENT && mvcc_has(m, SELECTION))
+		if (err == -ENOENT && moves(m, key))
 			err = mvcc_load(m, deleted_key(&deleted, &k), &value);
 	}
 	*v = (struct mvcc_version){ 0 };
@@ -118,16 +125,14 @@ int mvcc_store_head(struct mvcc *m, struct pbft_slice key, const struct mvcc_ver
 		    const struct mvcc_version *v, struct pbft_slice record)
 {
 	const struct link change = { v->pos.rev, v->pos.index, !old->depth };
-	/* The empty key is only ever deleted, and its head must change to wake the polls. */
-	const bool moves = mvcc_has(m, SELECTION) && key.len;
 	struct mvcc_key k, deleted;
 	int err = update_links(m, key, &change, &k);
 
 	/* The record @k must change last, because mvcc_offer_write() refers to the last change. */
-	if (!err && moves && !v->version)
+	if (!err && moves(m, key) && !v->version)
 		return mvcc_store(m, deleted_key(&deleted, &k), record.data, record.len) ?:
 		       mvcc_erase(m, &k);
-	if (!err && moves && old->depth && !old->version)
+	if (!err && moves(m, key) && old->depth && !old->version)
 		err = mvcc_erase(m, deleted_key(&deleted, &k));
 	return err ?: mvcc_store(m, &k, record.data, record.len);
 }
@@ -139,7 +144,7 @@ int mvcc_erase_head(struct mvcc *m, struct pbft_slice key)
 
 	key.data = memcpy(copy, key.data, key.len);
 	return update_links(m, key, &(struct link){ .heads = -1 }, &k) ?: mvcc_erase(m, &k) ?:
-	       mvcc_erase(m, deleted_key(&deleted, &k));
+	       moves(m, key) ? mvcc_erase(m, deleted_key(&deleted, &k)) : 0;
 }
 
 static int check_bound(struct mvcc *m, struct pbft_slice bound)
@@ -161,6 +166,11 @@ int mvcc_check_truncation(struct mvcc *m, const struct mvcc_range *range)
 
 /* ---- walking over a range ------------------------------------------------------------ */
 
+static u32 indexes(const struct mvcc_walk *w)
+{
+	return 1 + (w->history && !w->level);
+}
+
 /* Continue in the node of w->level, at the record for @key. */
 static int seek(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice key)
 {
@@ -169,9 +179,9 @@ static int seek(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice key)
 	mvcc_walk_end(w);
 	w->work += 2 * MVCC_SEEK;
 	mvcc_head_key(&w->index[0].from, w->node[w->level], w->level, key);
-	if (w->indexes > 1)
+	if (indexes(w) > 1)
 		deleted_key(&w->index[1].from, &w->index[0].from);
-	for (struct mvcc_index *x = w->index; !err && x < w->index + w->indexes; x++) {
+	for (struct mvcc_index *x = w->index; !err && x < w->index + indexes(w); x++) {
 		x->fetched = false;
 		err = mvcc_scan(m, &x->pairs, &x->from, w->level ? NODE_PREFIX : 1);
 	}
@@ -181,14 +191,14 @@ static int seek(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice key)
 }
 
 static int start_walk(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range,
-		      u32 indexes)
+		      bool history)
 {
 	w->range = *range;
 	w->ended = false;
 	w->work = 0;
 	w->level = 0;
 	w->node[0] = (struct mvcc_pos){ 0 };
-	w->indexes = indexes;
+	w->history = history;
 	w->index[0].pairs.scan.cur = NULL;
 	w->index[1].pairs.scan.cur = NULL;
 	return range->end.len ? seek(m, w, range->key) : 0;
@@ -196,12 +206,12 @@ static int start_walk(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_ran
 
 int mvcc_walk_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range)
 {
-	return start_walk(m, w, range, 1);
+	return start_walk(m, w, range, false);
 }
 
 int mvcc_walk_history(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range)
 {
-	return start_walk(m, w, range, 1 + mvcc_has(m, SELECTION));
+	return start_walk(m, w, range, mvcc_has(m, SELECTION));
 }
 
 static bool precedes(const MDB_val *a, const MDB_val *b)
@@ -215,7 +225,7 @@ static int next_record(struct mvcc_walk *w, MDB_val *key, MDB_val *value)
 {
 	struct mvcc_index *first = NULL;
 
-	for (struct mvcc_index *x = w->index; x < w->index + w->indexes; x++) {
+	for (struct mvcc_index *x = w->index; x < w->index + indexes(w); x++) {
 		const int ret = x->fetched ? 1 : pbft_pairs_next(&x->pairs, &x->key, &x->value);
 
 		if (ret < 0)
@@ -306,7 +316,7 @@ int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 
 void mvcc_walk_end(struct mvcc_walk *w)
 {
-	for (struct mvcc_index *x = w->index; x < w->index + w->indexes; x++)
+	for (struct mvcc_index *x = w->index; x < w->index + ARRAY_SIZE(w->index); x++)
 		if (x->pairs.scan.cur)
 			pbft_pairs_end(&x->pairs);
 }

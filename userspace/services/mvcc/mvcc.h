@@ -31,8 +31,7 @@ enum mvcc_record {
 	MVCC_RETENTION = 'C',	/* the voters' votes for automatic compaction */
 	MVCC_DEADLINE = 'D',	/* followed by a deadline and the id of a lease that expires then */
 	MVCC_EVENT = 'E',	/* followed by the event's position in the history: see history.c */
-	MVCC_DELETED_HEAD = 'F',	/* like MVCC_HEAD, for a deleted key: see heads.c */
-	MVCC_DELETED_NODE = 'G',	/* the same for MVCC_NODE */
+	MVCC_DELETED_HEAD = 'F',	/* like MVCC_HEAD, for a deleted short key: see heads.c */
 	/* followed by the place of its first entry in the ledger: see ledger.c */
 	MVCC_LINE = MVCC_APPENDED_LINE,
 	MVCC_RUN = MVCC_APPENDED_EVENTS,
@@ -368,7 +367,7 @@ struct mvcc_walk {
 		MDB_val key, value;
 		bool fetched;	/* these two are the next record, or else @key is empty */
 	} index[2];
-	u32 indexes;
+	bool history;		/* it uses both */
 	struct mvcc_range range;
 	bool ended;
 	u32 work;		/* what the last step has cost */
@@ -481,6 +480,11 @@ struct mvcc_query {
 	struct mvcc_pos at;
 	u32 flags;
 	u32 limit;		/* maximum number of keys to list; 0: no limit */
+	/*
+	 * @at is the present by the request's choice. One that names a position must walk over the
+	 * same keys at a replica that is still there as at one that has gone on.
+	 */
+	bool present;
 	struct mvcc_selection selection;	/* with MVCC_SELECT */
 };
 

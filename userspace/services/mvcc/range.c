@@ -50,8 +50,7 @@ struct page {
 
 int mvcc_query_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_query *q)
 {
-	return mvcc_before(q->at, mvcc_present(m)) ? mvcc_walk_history(m, w, &q->range) :
-						     mvcc_walk_start(m, w, &q->range);
+	return q->present ? mvcc_walk_start(m, w, &q->range) : mvcc_walk_history(m, w, &q->range);
 }
 
 int mvcc_version_at(struct mvcc *m, const struct mvcc_walk *w, struct mvcc_pos at,
@@ -81,7 +80,7 @@ static bool is_listed(const struct page *p, struct pbft_slice key, const struct 
 /* Append the splits of the keys from @key on, which has not fit. Return 0 or -errno. */
 static int write_splits(struct mvcc *m, struct page *p, struct pbft_slice key, struct mvcc_version *v)
 {
-	u32 keys = p->listed, splits = 0, bytes = 0;
+	u32 keys = p->listed, walked = p->counted, splits = 0, bytes = 0;
 	int exists = 1, more;
 
 	while (exists >= 0 && m->budget && m->out->len + 8 + key.len <= m->out->cap) {
@@ -103,8 +102,11 @@ static int write_splits(struct mvcc *m, struct page *p, struct pbft_slice key, s
 		if (more <= 0)
 			return more;
 		exists = find_version(m, p, key, v);
-		if (exists > 0 && p->q->flags & MVCC_SELECT)
-			exists = is_listed(p, key, v);
+		if (exists <= 0 || !(p->q->flags & MVCC_SELECT))
+			continue;
+		if (++walked >= MVCC_STEADY_KEYS)
+			break;
+		exists = is_listed(p, key, v);
 	}
 	return min(exists, 0);
 }

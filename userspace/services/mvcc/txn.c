@@ -123,6 +123,7 @@ static int write_page(struct run *run, const struct mvcc_entry *e, struct mvcc_p
 	const u32 entries = 1 + min_t(u32, run->rq->count - e->end, PBFT_MVCC_LONG_LIST_MAX) +
 			    PBFT_MVCC_DEPTH_MAX;
 
+	q.present = !e->number && !mvcc_before(at, mvcc_present(run->m));
 	if (flags & MVCC_SELECT)
 		q.selection = mvcc_get_selection(&selection);
 	mvcc_put_pos(run->m->out, at);
