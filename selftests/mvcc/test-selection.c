@@ -138,11 +138,14 @@ static void test_deleted_keys(void)
 
 static void test_deleted_long_keys(void)
 {
+	u32 work;
+
 	direct_open(1ull << 32);
 	fill(100, 1000, false);
 	CALL(PBFT_MVCC_DELETE, ALL);
 	fill(1, 8, false);
-	ok(work_of_list() > 100 * MVCC_SEEK, "a walk is charged for the links of deleted long keys");
+	work = work_of_list();
+	ok(work != U32_MAX && work > 100 * MVCC_SEEK, "the links of deleted long keys are charged");
 	direct_close();
 }
 
