@@ -56,11 +56,12 @@ done
 both=$(fields 3 daemon_ring daemon_messages)
 check "replica 3 has used its ring" test "${both% *}" -gt 0
 check "replica 3 has also used its netlink socket" test "${both% *}" -lt "${both#* }"
+# Beside its records, the load has asked once whether the service is mvcc.
 for id in 0 1 2 3; do
 	end "$(daemon_pid $id)"
 	diag "replica $id: $(grep '^repeated' "$T/daemon$id.log")"
 	check_is "replica $id: the daemon has executed each operation once" \
-		"$(grep '^operations' "$T/daemon$id.log")" "operations $((singles + 300))"
+		"$(grep '^operations' "$T/daemon$id.log")" "operations $((singles + 301))"
 	check_is "replica $id: the daemon has the state of replica 0" \
 		"$(grep '^state' "$T/daemon$id.log")" "$(grep '^state' "$T/daemon0.log")"
 done
