@@ -133,6 +133,7 @@ static void transmit(struct sim_client *c, struct client_slot *s, bool to_all)
 	struct pbft_buf *buf;
 	u32 i;
 
+	s->sent_at = sim->now;
 	op_bytes(op, bytes);
 	buf = client_request(sim, c->id, op->session, op->t, bytes, op->len, s->flags, replier, 0);
 	trace(sim, "%s sends request %llu.%llu %s key %u%s", trace_end(c->id),
@@ -398,6 +399,19 @@ static bool enough(const struct sim *sim, u64 who, u8 status)
 	return cfg->read_only ? mode_quorum(cfg, who) : mode_weight(cfg, who) > cfg->f;
 }
 
+/* Like out_of_order() of libpbft: send the requests up to @s again, unless they left after it. */
+static void resend_up_to(struct sim_client *c, struct client_slot *s)
+{
+	const u64 sent = s->sent_at;
+
+	for (u64 t = s->t - min_t(u64, s->t, PBFT_CLIENT_WINDOW) + 1; t <= s->t; t++) {
+		struct client_slot *u = &c->slots[t % PBFT_CLIENT_WINDOW];
+
+		if (u->busy && u->t == t && u->sent_at <= sent)
+			transmit(c, u, true);
+	}
+}
+
 /* Accept a result once enough replies match and some replica has sent it in full. */
 static void count_votes(struct sim_client *c, struct client_slot *s,
 			const struct client_vote *v)
@@ -422,9 +436,8 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
 	qsort(views, same, sizeof(views[0]), cmp_u64);
 	c->view = views[same / 2];
 	if (v->status == PBFT_ST_OUT_OF_ORDER) {
-		s->resend_at = sim->now + 1;
 		memset(s->votes, 0, sizeof(s->votes));
-		client_wake_at(c, s->resend_at);
+		resend_up_to(c, s);
 		return;
 	}
 	if (s->full_mask && pbft_digest_eq(&s->full_digest, &v->digest))

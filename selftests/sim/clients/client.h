@@ -44,7 +44,7 @@ struct client_slot {
 	u64 t;
 	u32 op;			/* index in sim->history->ops */
 	u8 flags;		/* flags of the REQUEST */
-	u64 resend_at, resend_after;
+	u64 sent_at, resend_at, resend_after;
 	u64 copy_at;		/* when the backups get the request too; 0: they have it */
 	u64 full_mask;		/* replicas that sent the full result */
 	struct pbft_digest full_digest;	/* digest of the last full result */
