@@ -91,7 +91,7 @@ void pbft_client_settle(struct pbft_client *c, const struct outcome *o, u64 now)
 		if (!c->queue.stale)
 			pbft_client_new_session(c, now);
 	} else {
-		pbft_queue_settle(&c->queue, o, now);
+		pbft_queue_settle(&c->queue, o);
 	}
 }
 

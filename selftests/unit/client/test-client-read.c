@@ -210,6 +210,9 @@ static void test_disagree(void)
 	set_reply(1, 0, 10, 0);
 	set_reply(2, 0, 10, 0);
 	ok(do_read() == 'o', "a read is ordered if two replicas cannot answer it");
+	set_reply(1, 'a', 10, 3);
+	set_reply(2, 'a', 10, 3);
+	ok(do_read() == 'a', "that does not order the next read");
 	finish();
 }
 

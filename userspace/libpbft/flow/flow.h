@@ -128,10 +128,7 @@ struct flow {
 	 * replies the replicas may delay until its result changes).
 	 */
 	u64 batch;
-	/*
-	 * Until this time, reads are ordered like writes, because recent unordered reads have
-	 * failed.
-	 */
+	/* Until this time, reads are ordered like writes, because no quorum has answered one. */
 	u64 order_until;
 
 	struct replier peers[PBFT_N_MAX];
@@ -143,7 +140,7 @@ enum outcome_kind {
 	OUTCOME_NONE,
 	OUTCOME_RESULT,		/* pass it on at once, because it lies in the slot, which is free again */
 	OUTCOME_LOST,		/* fail the request's operations with @err; the slot is free too */
-	OUTCOME_REFUSED,	/* release the read's slot, or call pbft_read_order_refused() */
+	OUTCOME_REFUSED,	/* release the read's slot, or call pbft_read_order() */
 	OUTCOME_STALE,		/* fail all operations, because a newer session has replaced ours */
 	OUTCOME_ABANDON,	/* fail all requests, and begin a new session */
 };
@@ -257,8 +254,8 @@ void pbft_flow_release(struct flow *f, struct slot *s);
 
 /* ---- read.c ---------------------------------------------------------------------------- */
 
-/* Have the refused read in @s ordered, and for a while all small reads. */
-void pbft_read_order_refused(struct flow *f, struct slot *s, u64 now);
+/* Have the read in @s ordered. */
+void pbft_read_order(struct flow *f, struct slot *s);
 
 /* ---- timer.c. @full: the caller cannot take a further ordered operation ---------------- */
 

@@ -10,8 +10,6 @@
  */
 #include "priv.h"
 
-/* How long small reads are sent as ordered requests after replicas have refused one. */
-#define REFUSED_NS	NSEC_PER_SEC
 /* A client sends this many reads to all replicas before it starts to ask only a quorum. */
 #define READS_TO_ALL	256
 /*
@@ -26,17 +24,10 @@
  */
 #define QUORUM_SLACK	NSEC_PER_MSEC
 
-static void order(struct flow *f, struct slot *s)
+void pbft_read_order(struct flow *f, struct slot *s)
 {
 	s->state = SLOT_ORDER;
 	f->to_order |= BIT_ULL(s->index - FIRST_READ);
-}
-
-void pbft_read_order_refused(struct flow *f, struct slot *s, u64 now)
-{
-	order(f, s);
-	if (!s->waits && !is_bulk(s))
-		f->order_until = now + REFUSED_NS;
 }
 
 /* ---- choosing the replicas ------------------------------------------------ */
@@ -142,14 +133,14 @@ void pbft_read_voted(struct flow *f, struct slot *s, u64 now, struct outcome *o)
 		return;
 	}
 	if (!pbft_read_await_body(f, s, &t, now))
-		order(f, s);
+		pbft_read_order(f, s);
 	if (t.agreed || pbft_is_quorum(&f->accept->voters, t.agreeing | awaited(f, s, &t, now)) ||
 	    pbft_read_ask_others(f, s, now) || pbft_read_disputed(f, s, &t, now))
 		return;
 	if (t.refusing)
 		*o = (struct outcome){ .kind = OUTCOME_REFUSED, .slot = s };
 	else
-		order(f, s);
+		pbft_read_order(f, s);
 }
 
 /* ---- timers ----------------------------------------------------------------- */
@@ -165,7 +156,7 @@ void pbft_read_expire(struct flow *f, u64 now)
 {
 	for (struct slot *s = read_slot(f, 0), *end = s + f->reads_used; s < end; s++)
 		if (s->state == SLOT_SENT && now >= slot_resend_due(s) && !pbft_read_overdue(f, s, now))
-			order(f, s);
+			pbft_read_order(f, s);
 }
 
 u64 pbft_read_deadline(const struct flow *f)

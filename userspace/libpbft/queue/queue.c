@@ -40,7 +40,7 @@ static void lose(struct queue *q, struct slot *s, int err)
 		pbft_pack_lost(q, cargo, err);
 }
 
-void pbft_queue_settle(struct queue *q, const struct outcome *o, u64 now)
+void pbft_queue_settle(struct queue *q, const struct outcome *o)
 {
 	struct slot *s = o->slot;
 	const struct cargo *cargo = cargo_of(q, s);
@@ -48,7 +48,7 @@ void pbft_queue_settle(struct queue *q, const struct outcome *o, u64 now)
 	if (o->kind == OUTCOME_LOST) {
 		lose(q, s, o->err);
 	} else if (o->kind == OUTCOME_REFUSED && cargo->kind == CARGO_OPERATION) {
-		pbft_read_order_refused(q->flow, s, now);
+		pbft_read_order(q->flow, s);
 	} else if (o->kind == OUTCOME_REFUSED) {
 		pbft_flow_release(q->flow, s);
 		pbft_pack_read_refused(q, cargo->parts);

@@ -123,7 +123,7 @@ void pbft_queue_fail_orphans(struct queue *q);
 /* Put the waiting operations into messages. */
 void pbft_queue_pump(struct queue *q, u64 now);
 /* Handle OUTCOME_RESULT, OUTCOME_LOST or OUTCOME_REFUSED. */
-void pbft_queue_settle(struct queue *q, const struct outcome *o, u64 now);
+void pbft_queue_settle(struct queue *q, const struct outcome *o);
 /* Fail the operations that have timed out. Call this from q->expires on. */
 void pbft_queue_expire(struct queue *q, u64 now);
 /* Fail the operations of all requests, which will not be sent again. */
