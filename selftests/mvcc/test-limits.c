@@ -7,6 +7,7 @@
 
 #include "../unit/tap.h"
 #include "direct.h"
+#include "libpbft/mvcc/priv.h"
 #include "store/format.h"
 
 #define OTHER	101	/* id of a client that sends raw operations, bypassing the library */
@@ -210,6 +211,7 @@ static void many_keys(void)
 	ok(!CALL(PBFT_MVCC_RANGE, PBFT_MVCC_NO_COUNT, ALL, .limit = 3) && direct_response->count == 4 &&
 	   direct_response->more && direct_response->n_kvs == 3,
 	   "a range with NO_COUNT stops counting after its limit");
+	ok(CALL(PBFT_MVCC_RANGE, MVCC_CONTENDERS, ALL) == -EINVAL, "a private flag is refused");
 	before = direct_revision();
 
 	pbft_mvcc_watch_open(&w, direct.m, TEXT("b"), TEXT("c"), before + 1, PBFT_MVCC_PREV_KV,

@@ -86,7 +86,7 @@ void mvcc_call_fail_result(struct mvcc_call *c, int err)
 }
 
 /* The cluster's version lacks MVCC_SELECT, and the request has had no effect. */
-static void select_here(struct mvcc_call *c)
+static void resend_unselected(struct mvcc_call *c)
 {
 	c->task.m->unselected_until = now_ns() + MVCC_REFUSED_PAUSE;
 	free(c->encoded.w.out);
@@ -103,7 +103,7 @@ static void executed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader
 	if (err == MVCC_BUSY || err == MVCC_NO_UPLOAD)
 		mvcc_call_retry(c);
 	else if (err == PBFT_MVCC_MALFORMED && c->unselected.w.out)
-		select_here(c);
+		resend_unselected(c);
 	else if (err)
 		mvcc_call_finish(c, err);
 	else
@@ -270,25 +270,25 @@ static void call_timer(struct mvcc_task *t, u64 now)
 		mvcc_call_restart(c);
 }
 
-static int prepare(struct mvcc_call *c)
+static int prepare(struct mvcc_call *c, u32 private_flags)
 {
 	int err;
 
 	if (c->rq.type > PBFT_MVCC_TXN)
 		return c->rq.type > PBFT_MVCC_STATUS ? -EINVAL : 0;
 	mvcc_count_recall(c);
-	err = mvcc_encode(&c->encoded, &c->rq, false);
+	err = mvcc_encode(&c->encoded, &c->rq, private_flags, false);
 	if (err)
 		return err;
 	if (c->encoded.selectable && now_ns() >= c->task.m->unselected_until &&
-	    !mvcc_encode(&c->unselected, &c->rq, true))
+	    !mvcc_encode(&c->unselected, &c->rq, private_flags, true))
 		swap(c->encoded, c->unselected);
 	mvcc_copy_request(&c->request_arena, &c->rq);
 	return c->request_arena.err;
 }
 
-int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct pbft_mvcc_request *rq,
-		    u64 timeout, pbft_mvcc_done_fn done, void *arg)
+static int start(struct mvcc_call **call, struct pbft_mvcc *m, const struct pbft_mvcc_request *rq,
+		 u32 private_flags, u64 timeout, pbft_mvcc_done_fn done, void *arg)
 {
 	struct mvcc_call *c;
 	int err;
@@ -312,7 +312,7 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 	}
 	INIT_LIST_HEAD(&c->waiting);
 	mvcc_task_start(&c->task, m, call_timer);
-	err = prepare(c) ?: c->encoded.w.len > DIRECT_MAX ? 0 : send_directly(c);
+	err = prepare(c, private_flags) ?: c->encoded.w.len > DIRECT_MAX ? 0 : send_directly(c);
 	if (err) {
 		mvcc_call_abandon(c);
 		return err;
@@ -322,13 +322,20 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 	return 0;
 }
 
+int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m,
+		    const struct pbft_mvcc_request *rq, u64 timeout, pbft_mvcc_done_fn done,
+		    void *arg)
+{
+	return start(call, m, rq, MVCC_CONTENDERS, timeout, done, arg);
+}
+
 /* A struct pbft_mvcc_pending is a struct mvcc_call under its public name. */
 int pbft_mvcc_start(struct pbft_mvcc_pending **pending, struct pbft_mvcc *m,
 		    const struct pbft_mvcc_request *rq, u64 timeout, pbft_mvcc_admit_fn admit,
 		    pbft_mvcc_done_fn done, void *arg)
 {
 	struct mvcc_call *c;
-	const int err = mvcc_call_start(&c, m, rq, timeout, done, arg);
+	const int err = start(&c, m, rq, 0, timeout, done, arg);
 
 	if (err)
 		return err;
@@ -389,7 +396,7 @@ int pbft_mvcc_call(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 
 	struct outcome o = { 0 };
 	struct mvcc_call *c;
 	int err = m && (m->polling || pbft_client_in_callback(m->client)) ? -EBUSY :
-		  mvcc_call_start(&c, m, rq, timeout, keep_outcome, &o);
+		  start(&c, m, rq, 0, timeout, keep_outcome, &o);
 
 	while (!err && !o.done) {
 		err = min(pbft_mvcc_poll(m, U64_MAX), 0);

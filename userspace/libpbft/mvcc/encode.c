@@ -7,7 +7,7 @@
 
 struct encoder {
 	struct pbft_kv_writer w;
-	u32 entries;
+	u32 entries, private_flags;
 	bool select;
 	bool writes, long_list, ranges, selectable;
 	u8 long_keys;
@@ -135,8 +135,7 @@ static int encode_txn(struct encoder *e, const struct pbft_mvcc_request *rq, u32
 static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq, u32 depth)
 {
 	static const u32 flags[] = {
-		[PBFT_MVCC_RANGE] = MVCC_RANGE_FLAGS | PBFT_MVCC_DESCEND | PBFT_MVCC_PAGED |
-				    MVCC_CONTENDERS,
+		[PBFT_MVCC_RANGE] = MVCC_RANGE_FLAGS | PBFT_MVCC_DESCEND | PBFT_MVCC_PAGED,
 		[PBFT_MVCC_PUT] = PBFT_MVCC_PREV_KV | PBFT_MVCC_IGNORE_VALUE | PBFT_MVCC_IGNORE_LEASE,
 		[PBFT_MVCC_DELETE] = PBFT_MVCC_PREV_KV,
 		[PBFT_MVCC_TXN] = 0,
@@ -145,7 +144,8 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 	struct pbft_kv_writer *w = &e->w;
 	int err;
 
-	if (!rq->type || rq->type > PBFT_MVCC_TXN || rq->flags & ~flags[rq->type] ||
+	if (!rq->type || rq->type > PBFT_MVCC_TXN ||
+	    rq->flags & ~(flags[rq->type] | e->private_flags) ||
 	    rq->sort > PBFT_MVCC_VALUE || (depth && rq->flags & PBFT_MVCC_PAGED))
 		return -EINVAL;
 	mvcc_put(w, rq->type, 1);
@@ -178,14 +178,19 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 }
 
 /* Encode twice: first without a buffer, to find the size, and then into a buffer of that size. */
-int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, bool select)
+int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, u32 private_flags,
+		bool select)
 {
-	struct encoder e = { .select = select };
+	const struct encoder empty = { .private_flags = private_flags, .select = select };
+	struct encoder e = empty;
 	const int err = encode_request(&e, rq, 0);
+	u32 size;
 
 	if (err || e.w.len > PBFT_MVCC_REQUEST_MAX)
 		return err ?: PBFT_MVCC_TOO_LARGE;
-	e = (struct encoder){ .w = { malloc(e.w.len), e.w.len, 0 }, .select = select };
+	size = e.w.len;
+	e = empty;
+	e.w = (struct pbft_kv_writer){ malloc(size), size, 0 };
 	if (!e.w.out)
 		return -ENOMEM;
 	encode_request(&e, rq, 0);

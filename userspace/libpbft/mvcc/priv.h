@@ -210,7 +210,8 @@ struct mvcc_encoding {
 #define MVCC_CONTENDERS	(1u << 30)
 
 /* Check a RANGE, PUT, DELETE or TXN request, and encode it, with or without MVCC_SELECT. */
-int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, bool select);
+int mvcc_encode(struct mvcc_encoding *out, const struct pbft_mvcc_request *rq, u32 private_flags,
+		bool select);
 /* Encode a range for such keys. Return MVCC_LONG if the operation needs that, or else 0. */
 u8 mvcc_encode_range(struct pbft_kv_writer *w, struct pbft_slice key, struct pbft_slice end);
 /*
@@ -326,7 +327,7 @@ bool mvcc_call_may_grow(struct mvcc_call *c, bool complete, void (*resume)(struc
 void mvcc_call_decode(struct mvcc_call *c, struct mvcc_reader *r);
 /*
  * Like pbft_mvcc_submit(), but also return the call in *@call, so that the caller can cancel it
- * with mvcc_call_abandon(), which does not run its callback.
+ * with mvcc_call_abandon(), which does not run its callback. @rq may have MVCC_CONTENDERS.
  */
 int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct pbft_mvcc_request *rq,
 		    u64 timeout, pbft_mvcc_done_fn done, void *arg);

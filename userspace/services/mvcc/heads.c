@@ -59,7 +59,7 @@ static struct mvcc_key *deleted_key(struct mvcc_key *to, const struct mvcc_key *
 }
 
 /* The empty key is only ever deleted, and its head must change to wake the polls. */
-static bool moves(const struct mvcc *m, struct pbft_slice key)
+static bool moves_when_deleted(const struct mvcc *m, struct pbft_slice key)
 {
 	return mvcc_has(m, SELECTION) && key.len && !mvcc_is_long(key);
 }
@@ -88,7 +88,7 @@ int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v)
 		err = follow(m, key, level++, &l, &k);
 	if (!err) {
 		err = mvcc_load(m, mvcc_head_key(&k, node_of(&l), level, key), &value);
-		if (err == -ENOENT && moves(m, key))
+		if (err == -ENOENT && moves_when_deleted(m, key))
 			err = mvcc_load(m, deleted_key(&deleted, &k), &value);
 	}
 	*v = (struct mvcc_version){ 0 };
@@ -129,10 +129,10 @@ int mvcc_store_head(struct mvcc *m, struct pbft_slice key, const struct mvcc_ver
 	int err = update_links(m, key, &change, &k);
 
 	/* The record @k must change last, because mvcc_offer_write() refers to the last change. */
-	if (!err && moves(m, key) && !v->version)
+	if (!err && moves_when_deleted(m, key) && !v->version)
 		return mvcc_store(m, deleted_key(&deleted, &k), record.data, record.len) ?:
 		       mvcc_erase(m, &k);
-	if (!err && moves(m, key) && old->depth && !old->version)
+	if (!err && moves_when_deleted(m, key) && old->depth && !old->version)
 		err = mvcc_erase(m, deleted_key(&deleted, &k));
 	return err ?: mvcc_store(m, &k, record.data, record.len);
 }
@@ -144,7 +144,7 @@ int mvcc_erase_head(struct mvcc *m, struct pbft_slice key)
 
 	key.data = memcpy(copy, key.data, key.len);
 	return update_links(m, key, &(struct link){ .heads = -1 }, &k) ?: mvcc_erase(m, &k) ?:
-	       moves(m, key) ? mvcc_erase(m, deleted_key(&deleted, &k)) : 0;
+	       moves_when_deleted(m, key) ? mvcc_erase(m, deleted_key(&deleted, &k)) : 0;
 }
 
 static int check_bound(struct mvcc *m, struct pbft_slice bound)

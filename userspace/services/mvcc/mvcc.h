@@ -481,8 +481,8 @@ struct mvcc_query {
 	u32 flags;
 	u32 limit;		/* maximum number of keys to list; 0: no limit */
 	/*
-	 * @at is the present by the request's choice. One that names a position must walk over the
-	 * same keys at a replica that is still there as at one that has gone on.
+	 * The request names no revision, so the walk may skip the index of deleted keys. A request
+	 * that names one never skips it, so that its work is equal at replicas that are further on.
 	 */
 	bool present;
 	struct mvcc_selection selection;	/* with MVCC_SELECT */
