@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Decrypts captured datagrams between replicas, as Documentation/internals/wire-format.rst says."""
+"""Decrypts captured datagrams between replicas, as Documentation/develop/wire-format.rst says."""
 import base64
 import contextlib
 import ctypes

@@ -44,7 +44,7 @@ works()
 
 check "the example in the documentation is right" \
 	python3 -B "$USER_TEST/selftests/user/clients/wire_example.py" \
-	"$USER_TEST/Documentation/internals/wire-format.rst"
+	"$USER_TEST/Documentation/develop/wire-format.rst"
 plain_cluster
 start_all
 works

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 """A client of the key-value store that shares no code with the others.
 
-It is made from Documentation/internals/wire-format.rst and store.rst alone, and so
+It is made from Documentation/develop/wire-format.rst and store.rst alone, and so
 tests whether they are enough. It has one operation outstanding at a time.
 
 usage: wire_client.py CLUSTERFILE ID KEYFILE COMMAND...

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
-"""Recompute the worked example in Documentation/internals/wire-format.rst.
+"""Recompute the worked example in Documentation/develop/wire-format.rst.
 
 usage: wire_example.py FILE: check that the file contains this example
        wire_example.py: print it

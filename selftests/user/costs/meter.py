@@ -3,7 +3,7 @@
 
 Each operation counts once, by its client, session and number, however often it is repeated and
 however many replicas answer it. The daemons' own operations do not count. The offsets are those of
-Documentation/internals/wire-format.rst.
+Documentation/develop/wire-format.rst.
 """
 import ctypes
 import mmap
