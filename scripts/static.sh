@@ -5,6 +5,7 @@
 #   w1          the module with W=1 and sparse
 #   clang       the module with clang, in a tree that clang configured
 #   checkpatch  the kernel's style; its parts are style_kernel (--strict), style_programs, style_tests
+#   long_lines  a new line of C has at most 100 columns, unless a string makes it longer
 #   coccinelle  the kernel's semantic patches, on the module
 #   kerneldoc   the comments of public interfaces
 #   shell       shellcheck on all scripts
@@ -33,7 +34,8 @@ mkdir -p "$out"
 #   FILE_PATH_CHANGES, SPDX_LICENSE_TAG	they are meant for patches, and we check whole files
 #   CAMELCASE				libraries and QEMU have such names
 #   MACRO_ARG_REUSE			the attribute tables need such macros
-#   LONG_LINE*, SPLIT_STRING		messages stay on one line, so that grep finds them
+#   LONG_LINE_STRING, SPLIT_STRING	messages stay on one line, so that grep finds them
+#   LONG_LINE				long_lines applies it to new lines
 # These are disabled too, because of the kernel code:
 #   OPEN_ENDED_LINE, PARENTHESIS_ALIGNMENT	tracepoint definitions break them (trace.h)
 #   BIT_MACRO				headers that userspace includes cannot use BIT()
@@ -245,6 +247,34 @@ checkpatch()
 	style_tests
 }
 
+# Lines that this commit has in any C file may stay as long as they are.
+long_lines_since=9eb7cee1
+
+# new_long_lines FILE...: print checkpatch's findings about the length of the other lines. It is
+# slow, so it gets only the files in which one of those is too long.
+new_long_lines()
+{
+	local new=$out/long_lines/new file
+	git grep -h '' "$long_lines_since" -- '*.[ch]' | expand >"$new.old"
+	for file; do
+		expand "$file" | awk -v file="$file" 'length > 100 { print file ":" NR ": \t" $0 }'
+	done | awk -F '\t' 'NR == FNR { old[$0]; next } !($2 in old) { print $1 }' "$new.old" - >"$new"
+	[ -s "$new" ] || return 0
+	! cut -d : -f 1 "$new" | uniq | xargs perl "$out/long_lines/checkpatch.pl" --no-tree --terse \
+		--no-summary --strict --types LONG_LINE,LONG_LINE_COMMENT -f | grep -F -f "$new"
+}
+
+long_lines()
+{
+	local title='checkpatch: new lines have at most 100 columns'
+	if git cat-file -e "$long_lines_since" 2>/dev/null; then
+		uses=need_checkpatch lint long_lines "$title" "$long_lines_since" new_long_lines \
+			--prepare 'need_checkpatch long_lines' --batch 0 < <(sources '*.[ch]')
+	else
+		skip "$title" 'this tree has no git history'
+	fi
+}
+
 # semantic_patch FILE DIR: run the semantic patch FILE on the sources in DIR, and print its
 # findings. spatch's own messages are shown only if it fails.
 semantic_patch()
@@ -344,14 +374,15 @@ netlink()
 }
 
 linux=$out/linux
-export out linux
+export out linux long_lines_since
 export -f need_linux compile clang_configuration versions need_clang_tree need_checkpatch \
-	semantic_patch semantic_patches kernel_doc type_check
+	new_long_lines semantic_patch semantic_patches kernel_doc type_check
 [ "${1-}" != -h ] || { usage; exit 0; }
-for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell python lua layers netlink mutants}; do
+for check in ${*:-w1 clang checkpatch long_lines coccinelle kerneldoc shell python lua layers netlink \
+	mutants}; do
 	case $check in
 	w1 | clang | checkpatch | coccinelle | kerneldoc | shell | python | lua | netlink | mutants | \
-		layers | style_kernel | style_programs | style_tests | clang_link)
+		layers | style_kernel | style_programs | style_tests | long_lines | clang_link)
 		$check ;;
 	*) usage >&2; exit 2 ;;
 	esac
