@@ -2,13 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0
 """Measure what one faulty replica or client costs, and print the tables of the page of faults.
 
-Documentation/internals/benchmarks.md describes the method.
+Documentation/performance/method.md describes the method.
 """
 import argparse
-import os
 import re
 import signal
-import statistics
 import subprocess
 import sys
 import time
@@ -214,7 +212,7 @@ def tenants(stack: ExitStack, options: Options) -> Iterator[Row]:
 
 
 def other(case: str, measured: str, target: str, met: bool) -> Row:
-    return Row(Table.OTHER, [case, measured, target], {"missed": met})
+    return Row(Table.OTHER, [case, measured], {target: met})
 
 
 def simulated(group: str, stack: ExitStack, options: Options) -> Iterator[Row]:
@@ -337,7 +335,7 @@ def main() -> int:
     options, failed = parse_arguments(), False
     signal.signal(signal.SIGTERM, signal.default_int_handler)   # so that the cluster is removed
     rows: list[Row] = []
-    began, loads = time.monotonic(), [os.getloadavg()[0]]
+    began = time.monotonic()
     for name, measure in ROWS.items():
         if not any(fnmatch(name, pattern) for pattern in options.rows):
             continue
@@ -345,16 +343,11 @@ def main() -> int:
             with ExitStack() as stack:
                 for row in measure(stack, options):
                     rows.append(row)
-                    print(f"{time.monotonic() - began:3.0f} s {name}: {row}", end="",
+                    print(f"{time.monotonic() - began:3.0f} s {name}: {row}{row.missed()}", end="",
                           file=sys.stderr)
         except (Failed, grpc.RpcError) as error:
             print(f"{name} was not measured: {error}", file=sys.stderr)
             failed = True
-        loads.append(os.getloadavg()[0])
-    if options.rows == MEASURED:
-        rows.append(Row(Table.RUN, [run([BIN / "pbftctl", "--version"]).split()[1], os.cpu_count(),
-                                    figure(loads[0]), figure(statistics.mean(loads[1:])),
-                                    figure((time.monotonic() - began) / 60)]))
     print(*tables(rows).values(), sep="\n", end="")
     if options.page and failed:
         print(f"{options.page} is unchanged, because rows are missing", file=sys.stderr)

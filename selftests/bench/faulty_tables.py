@@ -21,12 +21,11 @@ class Table(Enum):
     SLOW = ("fault", "replaced after, ms", "throughput left, %", "of that with one replica down, %")
     ADAPTIVE = ("network hop, ms", "outstanding requests", "throughput left, %", "mean wait, ms",
                 "without the fault, ms")
-    OTHER = ("case", "measured", "target")
-    RUN = ("release", "processors", "load average before", "mean load average", "minutes")
+    OTHER = ("case", "measured")
 
     @property
     def heading(self) -> str:
-        return line([*self.value, *([] if self is Table.RUN else ["targets missed"])])
+        return line(self.value)
 
 
 class Row(NamedTuple):
@@ -36,10 +35,12 @@ class Row(NamedTuple):
     targets: "dict[str, bool] | None" = None
 
     def __str__(self) -> str:
-        if self.targets is None:
-            return line(self.cells)
-        return line([*self.cells, ", ".join(f"**{name}**" for name, met in self.targets.items()
-                                            if not met)])
+        return line(self.cells)
+
+    def missed(self) -> str:
+        """The targets are for developers, so only the log has them, and the page does not."""
+        return "".join(f"      misses the target: {name}\n"
+                       for name, met in (self.targets or {}).items() if not met)
 
 
 def line(cells: Sequence[object]) -> str:
