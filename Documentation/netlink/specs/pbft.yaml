@@ -161,7 +161,7 @@ definitions:
         doc: The replica votes again.
       -
         name: evidence
-        doc: The replica peer-id has sent two votes that contradict each other.
+        doc: The replica peer-id has contradicted its own vote, or a stable checkpoint.
       -
         name: stopped
         doc: The instance has stopped by itself.
@@ -223,6 +223,9 @@ definitions:
         doc: >-
           In READ_DONE, the READ continues a stream, such as a watch. If its result must
           wait for a commit, tentative execution goes on nevertheless.
+      -
+        name: rested
+        doc: In READ_DONE, the READ has waited for its role's share.
   -
     type: struct
     name: nl-head
@@ -274,7 +277,7 @@ definitions:
         name: status
         type: u32
         doc: >-
-          0 if the operation was executed. Documentation/internals/wire-format.rst
+          0 if the operation was executed. Documentation/develop/wire-format.rst
           lists the other values.
       -
         name: data
@@ -334,7 +337,7 @@ definitions:
         name: report
         type: binary
         len: 816
-        doc: Its last REPORT, as in Documentation/internals/wire-format.rst.
+        doc: Its last REPORT, as in Documentation/develop/wire-format.rst.
   -
     type: struct
     name: nl-times
