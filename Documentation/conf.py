@@ -11,6 +11,7 @@ from sphinx.parsers import Parser
 project = "kpbft"
 extensions = ["myst_parser"]
 source_suffix = {".rst": "restructuredtext", **{f".{section}": "man" for section in "13578"}}
+myst_heading_anchors = 2
 highlight_language = "none"
 html_title = "kpbft manual"
 html_show_copyright = False

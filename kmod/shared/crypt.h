@@ -6,7 +6,7 @@
  *
  * The header is the message's own, with PBFT_WIRE_ENCRYPTED and with the period of the key in
  * its reserved field. The ciphertext is the body and, if the type has one, the authenticator. The
- * tag takes the place of a single MAC. Documentation/internals/security.rst explains why this is
+ * tag takes the place of a single MAC. Documentation/internals/encryption.rst explains why this is
  * secure.
  */
 #ifndef PBFT_SHARED_CRYPT_H

@@ -3,7 +3,7 @@
 """Count the instructions of an operation at each machine, and along its critical path.
 
 Each cluster has the settings and the service of pbftctl init, and runs in an emulated VM of its
-own. Documentation/internals/benchmarks.md describes the method.
+own. Documentation/performance/method.md describes the method.
 """
 import argparse
 import json

@@ -3,7 +3,7 @@
 """snapshot.py [MEGABYTES [VALUE_BYTES]]: benchmark pbftctl snapshot.
 
 The baseline copies the snapshot file and computes its SHA-256. This script generates the snapshot
-as Documentation/internals/snapshot-format.rst specifies, and so also checks that page. The snapshot
+as Documentation/develop/snapshot-format.rst specifies, and so also checks that page. The snapshot
 is one that an early release would have saved, so restoring it converts it.
 PBFT_BIN overrides the directory of the tools, build/bin.
 """

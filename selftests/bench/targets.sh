@@ -12,7 +12,7 @@ mkdir -p "$out"
 
 Made by \`make bench-targets\` on $(date +%F), at revision $(git rev-parse --short HEAD || echo unknown), on
 $("$here/processors.sh"). These are userspace replicas; [kernel replicas are compared with them](machines.md)
-on a page of their own. [The method](../internals/benchmarks.md) says what each figure means.
+on a page of their own. [The method](method.md) says what each figure means.
 
 END
 	"$here/targets.py"

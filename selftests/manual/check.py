@@ -29,7 +29,7 @@ CHECKS = {
     "so do its functions, constants, settings, options and counters": names.missing_names(),
     "so do the pages that other files name": names.missing_pages(),
     "no page for users links to one for developers": names.links_to_internals(),
-    "only the pages on upgrades and stored data name a release": names.named_releases(),
+    "only the pages on upgrades, stored data and figures name a release": names.named_releases(),
     "each quoted constant has its value": quantities.wrong_constants(),
     "each quoted default of a setting is right": quantities.wrong_settings(),
     "the man pages have the programs' options and their defaults": quantities.wrong_options(),

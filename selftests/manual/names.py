@@ -12,8 +12,9 @@ PATH = re.compile(rf"({'|'.join(DIRECTORIES)})/[\w./*{{}},-]*|[\w/-]+\.[ch]")
 # A function, a constant, a setting, an option, or a counter or metric.
 NAME = re.compile(r"(\w+)\(\)|([A-Z0-9]+_[A-Z0-9_]+)|((?:[A-Z][a-z]+){2,})|--([a-z][\w-]+)|"
                   r"([a-z][a-z0-9]+_[a-z0-9_]+)")
-# These pages say what earlier releases have stored, or how to leave them.
-ABOUT_RELEASES = re.compile(r"/(changelog|upgrade|convert|versions)\.rst|/pbft-convert\.8")
+# These pages say what a release has stored, how to leave it, or which one was measured.
+ABOUT_RELEASES = re.compile(r"/(changelog|upgrade|convert|versions)\.rst|/pbft-convert\.8|"
+                            r"/performance/")
 
 
 def literals() -> Iterator[tuple[str, str]]:
@@ -61,9 +62,13 @@ def links_to_internals() -> list[str]:
 
     labels = {found[1] for place, found in matches(r"^\.\. _([\w-]+):", pages())
               if "/internals/" in place}
+    glossaries = "".join(text.partition(".. glossary::")[2] for name, text in pages().items()
+                         if "/internals/" in name)
+    labels |= set(re.findall(r"^   (\w.*)", glossaries, re.M))
     users = {name: text for name, text in (users_pages(True) | man_pages()).items()
              if name != "README.md"}
-    links = r":(?:doc|ref):`(?:[^`]*<)?([^`<>]+)>?`|\]\(([^)]+)\)|(Documentation/internals/[\w-]+)"
+    links = (r":(?:doc|ref|term):`(?:[^`]*<)?([^`<>]+)>?`|\]\(([^)]+)\)|"
+             r"(Documentation/internals/[\w-]+)")
     return [f"{place}: {link}" for place, found in matches(links, users)
             if (link := found[found.lastindex or 0]) in labels or
             re.search(r"/internals/(?!index\b)", target(place, link))]

@@ -19,9 +19,9 @@ TIMES = {"ns": 1, "µs": 10**3, "us": 10**3, "ms": 10**6, "s": 10**9, "second": 
 NUMBER = r"(?<![\w.,^])\d+(?:,\d{3})*(?:\.\d+)?"
 # A number may be followed by its unit, and by what it counts.
 CONSTANT = rf"({NUMBER}(?:\s*[a-zA-Zµ]+){{0,3}})\s+\(``?([A-Z]\w+)``?\)"
-# A constant of time is in nanoseconds, unless the end of its name says otherwise.
-SUFFIXES = {"_US": "us", "_USEC": "us", "_MS": "ms", "_MSEC": "ms", "_S": "s", "_SEC": "s",
-            "_SECONDS": "s"}
+# A constant is in bytes or nanoseconds, unless its name has one of these words.
+SCALES = {"MIB": SIZES["MiB"], "US": TIMES["us"], "MS": TIMES["ms"], "SECONDS": TIMES["s"],
+          "MVCC_TTL": TIMES["s"]}
 
 Value = Union[Fraction, str]
 
@@ -33,11 +33,11 @@ def value_of(text: str, name: str = "") -> Value:
         return text
     number, unit = Fraction(found[1].replace(",", "")), found[2]
     unit = unit if unit in TIMES else unit.removesuffix("s")
-    if unit in TIMES:
-        return number * TIMES[unit] / TIMES[SUFFIXES.get("_" + name.rpartition("_")[2], "ns")]
-    return number * SIZES.get(unit, 1)
+    scale = next((SCALES[word] for word in SCALES if f"_{word}_" in f"{name}_"), 1)
+    return number * (SIZES | TIMES).get(unit, 1) / scale
 
 
+@functools.cache
 def definitions(name: str) -> list[str]:
     pattern = re.compile(rf"^\s*(#\s*define\s+{name}\s|{name}\s*[=,])", re.M)
     return [file for file, text in tree().items() if name in text and
@@ -52,7 +52,8 @@ def compiler_errors(file: str, lines: list[str]) -> str:
     libraries = subprocess.check_output(["pkg-config", "--cflags", "libnl-genl-3.0"], text=True)
     return subprocess.run(
         ["gcc", "-std=gnu23", "-D_GNU_SOURCE", "-w", "-fsyntax-only", "-Iuserspace/include",
-         "-Iuapi", "-Ikmod", "-Iuserspace", "-I.", *libraries.split(), "-xc", "-"],
+         "-Iuapi", "-Ikmod", "-Iuserspace", "-I.", f"-I{program('../gen')}",
+         *libraries.split(), "-xc", "-"],
         input='#include <linux/kernel.h>\n#include "lib/util/clock.h"\n' + source + "\n".join(lines),
         cwd=TOP, capture_output=True, text=True, check=False).stderr
 
@@ -61,12 +62,12 @@ def wrong_constants() -> list[str]:
     problems, asserted = [], defaultdict(list)
     for place, found in matches(CONSTANT, pages()):
         name = found[2]
-        if not name.isupper():
+        if not name.isupper() or "/performance/" in place:
             continue
-        if len(files := definitions(name)) != 1:
-            problems.append(f"{place}: {name} has {len(files)} definitions")
-            continue
-        asserted[files[0]].append(f'static_assert(({name}) == {value_of(found[1], name)}ull, '
+        if not definitions(name):
+            problems.append(f"{place}: {name} is not defined")
+        for file in definitions(name):
+            asserted[file].append(f'static_assert(({name}) == {value_of(found[1], name)}ull, '
                                   f'"{place}: {name} is not {" ".join(found[1].split())}");')
     for file, lines in asserted.items():
         problems += re.findall(r"error: (.*)", compiler_errors(file, lines))

@@ -69,7 +69,7 @@ typedef Memory {		/* state of a replica that survives views */
 	byte qv[DIGESTS + 1]	/* Q: latest view in which each digest was pre-prepared, or 0 */
 }
 
-typedef ViewChange {		/* a VIEW-CHANGE: protocol.rst, "Leaving" */
+typedef ViewChange {		/* a VIEW-CHANGE: protocol.rst, "Leaving a view" */
 	bool sent;
 #ifdef EPOCHS
 	bit epoch;

@@ -4,7 +4,7 @@
 
 The cluster goes through a rolling restart, a power cut, a wiped disk and a replacement, and then
 runs undisturbed for at least a third of the time. Prints TAP.
-Documentation/internals/soak.rst describes the checks.
+selftests/soak/README describes the checks.
 """
 import argparse
 import mmap

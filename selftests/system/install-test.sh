@@ -4,7 +4,7 @@
 # program requests its netlink family. Prints TAP.
 #
 # DKMS uses private trees below build/install, so the host is not changed. The result is booted
-# in a VM. Documentation/operate/packages.rst describes the same commands.
+# in a VM. Documentation/operate/setup.rst describes the same commands.
 # shellcheck disable=SC2317 # the functions are called through check()
 
 set -u

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 """Run clusters of real daemons and clients through random faults, and print TAP.
 
-Documentation/internals/torture.rst describes the features, faults and checks. PBFT_BIN names
+selftests/torture/README describes the features, faults and checks. PBFT_BIN names
 another directory with the programs under test than build/bin.
 """
 import argparse

@@ -493,7 +493,7 @@ struct pbft_nl_request {
 #define PBFT_REST_SHARE_SHIFT	24
 
 struct pbft_nl_result {
-	/* 0: success; other reply statuses: Documentation/internals/wire-format.rst */
+	/* 0: success; other reply statuses: Documentation/develop/wire-format.rst */
 	__u32 status;
 	__u8 data[];
 };
@@ -577,7 +577,7 @@ struct pbft_ring_memory {
 
 /*
  * What this replica knows about the messages of one other replica. That replica's last health
- * REPORT follows this struct: see Documentation/internals/wire-format.rst.
+ * REPORT follows this struct: see Documentation/develop/wire-format.rst.
  */
 struct pbft_nl_seen {
 	__u64 age;		/* ns since the REPORT arrived, or all bits set if there is none */

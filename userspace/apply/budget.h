@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Counts the work and memory that requests, client keys and batches use
- * (Documentation/internals/budgets.rst). The counts of a batch depend only on the log and the
+ * (Documentation/internals/fairness.rst). The counts of a batch depend only on the log and the
  * state, so results may depend on them. One unit of work is about 50 ns.
  */
 #ifndef PBFT_APPLY_BUDGET_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The store's size limit as a part of the replicated state
- * (Documentation/internals/store-limit.rst). Each voter submits its --map-size as an operation, and
+ * (Documentation/internals/store.rst). Each voter submits its --map-size as an operation, and
  * the limit follows from the votes in the log.
  */
 #ifndef PBFT_APPLY_LIMIT_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Executes packed requests, which carry several operations each
- * (Documentation/internals/packing.rst).
+ * (Documentation/develop/wire-format.rst).
  */
 #ifndef PBFT_APPLY_PACKED_H
 #define PBFT_APPLY_PACKED_H

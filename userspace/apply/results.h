@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Bounds the results that the state keeps for clients, from cluster version 3 on
- * (Documentation/internals/store-limit.rst). The functions return 0, or -errno with st->err.
+ * (Documentation/internals/store.rst). The functions return 0, or -errno with st->err.
  */
 #ifndef PBFT_APPLY_RESULTS_H
 #define PBFT_APPLY_RESULTS_H

@@ -2,7 +2,7 @@
 /*
  * Replays the journals of stopped replicas on copies of their databases. A conversion brings a
  * cluster to the oldest version that a daemon runs, and a rescue saves what is left of a cluster
- * (Documentation/internals/conversion.rst).
+ * (Documentation/internals/versions.rst).
  *
  * The files of up to f replicas may be forged, and any of them may be damaged. Functions that
  * return int return 0, or -errno after they have reported the error.

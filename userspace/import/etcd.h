@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Presents a database of etcd as a snapshot of the service mvcc
- * (Documentation/internals/snapshot-format.rst).
+ * (Documentation/develop/snapshot-format.rst).
  */
 #ifndef PBFT_IMPORT_ETCD_H
 #define PBFT_IMPORT_ETCD_H

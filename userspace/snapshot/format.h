@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The layout of a snapshot file, and the digest of its records.
- * Documentation/internals/snapshot-format.rst specifies both.
+ * Documentation/develop/snapshot-format.rst specifies both.
  */
 #ifndef PBFT_SNAPSHOT_FORMAT_H
 #define PBFT_SNAPSHOT_FORMAT_H

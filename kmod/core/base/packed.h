@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The format of packed operations (Documentation/internals/packing.rst). A client sends several
+ * The format of packed operations (Documentation/develop/wire-format.rst). A client sends several
  * operations as the operation of one REQUEST or READ, and receives their results as one result. The
  * core orders such a request like any other.
  */

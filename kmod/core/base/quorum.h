@@ -6,7 +6,7 @@
  * With n = 3f + 1 replicas of equal voting weight, a quorum is 2f + 1 of them, and any f + 1
  * include a correct one. Comments elsewhere use these numbers. The actual thresholds differ if the
  * weights are unequal, or if the cluster tolerates only crashes. The functions here cover those
- * cases too: see Documentation/internals/fault-models.rst.
+ * cases too: see Documentation/internals/protocol.rst.
  */
 #ifndef PBFT_CORE_BASE_QUORUM_H
 #define PBFT_CORE_BASE_QUORUM_H

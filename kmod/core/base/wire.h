@@ -8,7 +8,7 @@
  * sent the datagram: a relayed message travels inside a RELAY, PRE-PREPARE or BATCH with its own
  * header and authenticator.
  *
- * Documentation/internals/wire-format.rst describes the same format.
+ * Documentation/develop/wire-format.rst describes the same format.
  */
 #ifndef PBFT_CORE_BASE_WIRE_H
 #define PBFT_CORE_BASE_WIRE_H

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: GPL-2.0
-"""The torture test: see Documentation/internals/torture.rst."""
+"""The torture test: see selftests/torture/README."""

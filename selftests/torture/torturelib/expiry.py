@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Checks that leases expire as soon as Documentation/internals/leases.rst says."""
+"""Checks that leases expire as soon as Documentation/develop/mvcc.rst says."""
 import re
 import time
 from collections.abc import Callable

@@ -14,7 +14,7 @@
 #define PERIOD		(1700000000u >> PBFT_PERIOD_SHIFT)
 
 /*
- * The test vectors of Documentation/internals/wire-format.rst, computed by an independent
+ * The test vectors of Documentation/develop/wire-format.rst, computed by an independent
  * implementation.
  */
 static const char datagram_hex[] =

@@ -10,8 +10,8 @@
 
 #include "gateway.h"
 
-#define REPLY_MAX	(16 * 1024 * 1024)
-#define FOUND_MAX	(3 * REPLY_MAX)	/* the pages take more bytes than the reply */
+#define KEYS_REPLY_MAX	(16 * 1024 * 1024)
+#define FOUND_MAX	(3 * KEYS_REPLY_MAX)	/* the pages take more bytes than the reply */
 #define RESTARTS_MAX	8
 
 static void fail(struct conn *c, const char *why)
@@ -28,7 +28,7 @@ static void too_many(struct conn *c)
 /* Reply with the c->count keys that c->found has as bulk strings. */
 static void reply_found(struct conn *c)
 {
-	if (c->found.len > REPLY_MAX || c->found.lost) {
+	if (c->found.len > KEYS_REPLY_MAX || c->found.lost) {
 		too_many(c);
 		return;
 	}
@@ -70,7 +70,7 @@ static bool take_scan(struct conn *c, const struct answer *a, struct token *next
 	}
 	c->count += count;
 	buf_add(&c->found, p, end - p);
-	if (!last && c->found.len <= REPLY_MAX)
+	if (!last && c->found.len <= KEYS_REPLY_MAX)
 		return true;
 	reply_found(c);
 	return false;

@@ -2,7 +2,7 @@
 /*
  * A certificate is a statement that a quorum of an epoch's voters has signed, for example that the
  * epoch has ended. Anybody who has that epoch's cluster file can verify it.
- * Documentation/internals/epochs.rst specifies the format.
+ * Documentation/develop/wire-format.rst and internals/epochs.rst specify the format.
  */
 #ifndef PBFT_LIB_CERTIFICATE_CERTIFICATE_H
 #define PBFT_LIB_CERTIFICATE_CERTIFICATE_H

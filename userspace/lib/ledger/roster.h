@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * A roster lists the voters of one epoch, for somebody who verifies their signatures. The SHA-256 of
- * a cluster's first roster is its fingerprint. Documentation/internals/ledger.rst has the format.
+ * a cluster's first roster is its fingerprint (Documentation/develop/ledger-format.rst).
  */
 #ifndef PBFT_LIB_LEDGER_ROSTER_H
 #define PBFT_LIB_LEDGER_ROSTER_H

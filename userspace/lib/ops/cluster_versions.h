@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * All cluster versions, and the rules that begin with each. Code asks pbft_has_rule() whether to
- * follow a rule. Documentation/internals/cluster-version.rst describes the rules.
+ * follow a rule. Documentation/internals/versions.rst describes the rules.
  */
 #ifndef PBFT_LIB_OPS_CLUSTER_VERSIONS_H
 #define PBFT_LIB_OPS_CLUSTER_VERSIONS_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The encoding of the operations and results of the service mvcc, which clients and replicas share.
- * Documentation/internals/mvcc.rst lists the fields.
+ * Documentation/develop/mvcc-format.rst lists the fields.
  */
 #ifndef PBFT_LIB_OPS_MVCC_H
 #define PBFT_LIB_OPS_MVCC_H

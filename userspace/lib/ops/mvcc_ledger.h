@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Encodings of the service mvcc for its ledger. Documentation/internals/ledger.rst has the fields. */
+/* Encodings of the service mvcc for its ledger (Documentation/develop/mvcc-format.rst). */
 #ifndef PBFT_LIB_OPS_MVCC_LEDGER_H
 #define PBFT_LIB_OPS_MVCC_LEDGER_H
 

@@ -3,7 +3,7 @@
  * Which replica has contradicted the others?
  *
  * Every client compares each reply that it receives with the result on which the replicas agree, and
- * counts the contradictions by replica (Documentation/internals/audit.rst).
+ * counts the contradictions by replica (Documentation/internals/client.rst).
  */
 #ifndef PBFT_LIBPBFT_AUDIT_AUDIT_H
 #define PBFT_LIBPBFT_AUDIT_AUDIT_H

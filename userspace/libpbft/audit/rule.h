@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The rule that says when a correct replica's reply must equal the result on which the others have
- * agreed (Documentation/internals/audit.rst). Where it is in doubt, it calls a reply incomparable.
+ * agreed (Documentation/internals/client.rst). Where it is in doubt, it calls a reply incomparable.
  */
 #ifndef PBFT_LIBPBFT_AUDIT_RULE_H
 #define PBFT_LIBPBFT_AUDIT_RULE_H

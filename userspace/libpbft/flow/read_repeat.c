@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Repeats an unordered read whose replies are lost or late (Documentation/internals/transfers.rst).
+ * Repeats an unordered read whose replies are lost or late (Documentation/internals/client.rst).
  * Ordering it would not help, because that needs the same replicas and the same links.
  *
  * A read has two timers. Until a quorum agrees, it is repeated to the replicas whose reply is missing.

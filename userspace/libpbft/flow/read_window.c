@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Decides how fast a large transfer reads, and from whom (Documentation/internals/transfers.rst).
+ * Decides how fast a large transfer reads, and from whom (Documentation/internals/client.rst).
  *
  * A window bounds the bytes of the results that bulk reads have asked for. It grows while the replies
  * do not queue, shrinks when they do, and halves when a queue overflows. Both signals count only if

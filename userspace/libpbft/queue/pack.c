@@ -77,10 +77,7 @@ int pbft_pack_flush(struct queue *q)
 	return err;
 }
 
-/*
- * Ask whether the cluster accepts several operations in one request (packing). If packing is still
- * disabled, the query also prompts the voters to vote for enabling it.
- */
+/* Ask whether the cluster accepts several operations in one request (packing). */
 static void query_packing(struct queue *q, u64 now)
 {
 	struct packer *k = q->packer;

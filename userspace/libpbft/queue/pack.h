@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Packing sends several operations in one request (Documentation/internals/packing.rst). A client
+ * Packing sends several operations in one request (Documentation/internals/client.rst). A client
  * that often has several operations queued gets a struct packer. From then on its operations wait
  * there, as "parts", until the next poll groups them into requests.
  */

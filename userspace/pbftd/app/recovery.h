@@ -3,7 +3,7 @@
  * Proactive recovery replaces a replica's session keys and repairs its state. It verifies the state
  * page by page against a snapshot of a stable checkpoint, and fetches damaged pages from peers. It
  * runs in small steps between batches, so the replica keeps serving clients. See
- * Documentation/operate/recovery.rst for its purpose.
+ * Documentation/operate/operation.rst for its purpose.
  *
  * Times are monotonic nanoseconds, except for batch timestamps and the wall clock.
  */

@@ -84,7 +84,7 @@ PBFT_SERVICE_OPTIONS_HELP
 "      --exit-final        exit with status 3 instead of 1 after an error that a\n"
 "                          restart cannot fix; intended for service managers\n"
 "      --foreground        has no effect: pbftd always runs in the foreground\n"
-"  -v, --verbose           also log stable checkpoints (userspace replicas only)\n"
+"  -v, --verbose           also log stable checkpoints\n"
 "      --dump-head         print the database's log position and digest\n"
 "      --dump-records      print the database's records in the input format of\n"
 "                          pbft-kv -0 load\n"

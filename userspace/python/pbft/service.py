@@ -42,7 +42,7 @@ from ._bytes import (KEY_MAX, LONG_KEY, LONG_RESULT, LONG_VALUE, OPERATION_MAX, 
 
 __all__ = ["About", "Refuse", "State", "run"]
 
-_PROTOCOL = 1                           # protocol version; see Documentation/internals/services.rst
+_PROTOCOL = 1                           # protocol version; see Documentation/develop/services.rst
 _DONE, _REFUSED = b"=\0", b"=\1"
 _PAGES = 4                              # iterations that can take turns, as nested loops do
 _OF_THIS_MACHINE = (MemoryError, RecursionError, OSError)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Records the input of a service for pbft-service-check. The file is a series of frames, encoded
- * as in Documentation/internals/services.rst, of these kinds:
+ * as in Documentation/develop/services.rst, of these kinds:
  *
  *	R	le32 version, service name	a daemon has started recording
  *	B	a batch				as the service received it

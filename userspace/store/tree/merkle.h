@@ -13,7 +13,7 @@
  *
  * A parent records each child's digest and sizes, so a replica that trusts the root knows the size
  * of every node before it receives the node. The tree depends only on the entries.
- * Documentation/internals/state-transfer.rst specifies it byte for byte.
+ * Documentation/develop/snapshot-format.rst specifies it byte for byte.
  *
  * The digest of a key-value page derives from a homomorphic hash (lthash.h), which a write updates
  * in constant time. Such a page is called "summed". A page of sessions has a flat hash of the list

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The service's end of its protocol with pbftd. See Documentation/internals/services.rst. */
+/* The service's end of its protocol with pbftd. See Documentation/develop/services.rst. */
 #ifndef PBFT_TOOLS_SERVICE_FRAMES_H
 #define PBFT_TOOLS_SERVICE_FRAMES_H
 
