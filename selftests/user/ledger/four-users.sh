@@ -110,6 +110,8 @@ sed "s/$fingerprint/$wrong/" mail/cluster.conf >mail/claim.conf
 as shop pbftctl join ../mail/claim.conf --fingerprint "$wrong"
 check "it refuses a file that only claims a fingerprint" grep -q 'no chain of rosters leads' err
 check "it joins with the true one" as shop pbftctl join ../mail/cluster.conf --fingerprint "$fingerprint"
+check "and is told the present role of each client" \
+	sh -c 'grep -q "shop.*has the role shop" out && ! grep -q "write everything" out'
 check "it writes its own keys" as shop pbft-kv -t 120 put /shop/order 1
 as shop pbft-kv -t 120 put /acme/first 2
 check "and no others" grep -q 'permission denied' err

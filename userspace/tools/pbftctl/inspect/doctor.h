@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * pbftctl doctor collects health reports from all replicas (probe.h), and derives findings from
- * them. Documentation/operate/troubleshooting.rst says how to use it.
+ * them. Documentation/operate/findings.rst lists the findings.
  */
 #ifndef PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H
 #define PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H

@@ -197,13 +197,15 @@ static void print_clients(const struct pbft_cluster *c, const struct pbft_member
 			  bool has_all_rules)
 {
 	for (const struct pbft_node *n = c->clients; n < c->clients + c->n_clients; n++) {
+		const struct pbft_role *role = pbft_rules_role(m->rules, n->id);
+
 		if (n->relay || pbft_cluster_member_of_client(c, n->id))
 			continue;
 		printf("%s, with the key %s", label_of("client", n).s, key_text(n->public_key).s);
 		if (n->removed)
 			puts(", is revoked");
-		else if (m->now && n->role[0])
-			printf(", has the role %s\n", n->role);
+		else if (m->now && role)
+			printf(", has the role %s\n", role->name);
 		else
 			puts(m->now ? ", may read and write everything" : "");
 	}
