@@ -260,8 +260,13 @@ new_long_lines()
 		expand "$file" | awk -v file="$file" 'length > 100 { print file ":" NR ": \t" $0 }'
 	done | awk -F '\t' 'NR == FNR { old[$0]; next } !($2 in old) { print $1 }' "$new.old" - >"$new"
 	[ -s "$new" ] || return 0
-	! cut -d : -f 1 "$new" | uniq | xargs perl "$out/long_lines/checkpatch.pl" --no-tree --terse \
-		--no-summary --strict --types LONG_LINE,LONG_LINE_COMMENT -f | grep -F -f "$new"
+	# shellcheck disable=SC2013 # one word a file
+	for file in $(cut -d : -f 1 "$new" | uniq); do
+		# Its status is 1 if it has findings, and higher if it has failed.
+		perl "$out/long_lines/checkpatch.pl" --no-tree --terse --no-summary --strict \
+			--types LONG_LINE,LONG_LINE_COMMENT -f "$file" || [ $? -eq 1 ] || return
+	done >"$new.found"
+	! grep -F -f "$new" "$new.found"
 }
 
 long_lines()
