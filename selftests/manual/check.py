@@ -28,6 +28,7 @@ CHECKS = {
     "the files that the manual names exist": names.missing_files(),
     "so do its functions, constants, settings, options and counters": names.missing_names(),
     "so do the pages that other files name": names.missing_pages(),
+    "the codes of pbftctl doctor are listed": names.wrong_findings(),
     "no page for users links to one for developers": names.links_to_internals(),
     "only the pages on upgrades, stored data and figures name a release": names.named_releases(),
     "each quoted constant has its value": quantities.wrong_constants(),

@@ -10,7 +10,7 @@ from pages import DIRECTORIES, PAGE, TOP, man_pages, matches, pages, tree, users
 LITERAL = r"``([^`]+)``|(?<![`:\w])`([^`\n]+)`(?![`_])"
 PATH = re.compile(rf"({'|'.join(DIRECTORIES)})/[\w./*{{}},-]*|[\w/-]+\.[ch]")
 # A function, a constant, a setting, an option, or a counter or metric.
-NAME = re.compile(r"(\w+)\(\)|([A-Z0-9]+_[A-Z0-9_]+)|((?:[A-Z][a-z]+){2,})|--([a-z][\w-]+)|"
+NAME = re.compile(r"(\w+)\(\)|([A-Z0-9]+_[A-Z0-9_]+)|((?:[A-Z][a-z]+){2,})|--([a-z][\w-]+).*|"
                   r"([a-z][a-z0-9]+_[a-z0-9_]+)")
 # These pages say what a release has stored, how to leave it, or which one was measured.
 ABOUT_RELEASES = re.compile(r"/(changelog|upgrade|convert|versions)\.rst|/pbft-convert\.8|"
@@ -47,6 +47,15 @@ def missing_names() -> list[str]:
             if (name := NAME.fullmatch(text)) and not known(name[name.lastindex or 0])]
 
 
+def wrong_findings() -> list[str]:
+    """Compare the codes of pbftctl doctor with the rows of their page."""
+    code = "".join(text for name, text in tree().items() if "/pbftctl/inspect/doctor" in name)
+    listed = set(re.findall(r"^``([a-z-]+)`` ", tree()["Documentation/operate/findings.rst"], re.M))
+    reported = set(re.findall(r'(?:PROBLEM|WARNING|NOTE),\s+"([a-z-]+)"', code))
+    return [*(f"findings.rst: {each} is missing" for each in sorted(reported - listed)),
+            *(f"findings.rst: {each} is gone" for each in sorted(listed) if f'"{each}"' not in code)]
+
+
 def missing_pages() -> list[str]:
     """Sphinx checks the links between pages. These are the pages that other files name."""
     others = {name: text for name, text in tree().items()
@@ -77,5 +86,5 @@ def links_to_internals() -> list[str]:
 def named_releases() -> list[str]:
     texts = {name: text for name, text in (pages() | man_pages()).items()
              if not ABOUT_RELEASES.search(name)}
-    release = r"(?<![\w.])0\.\d\.0\b(?!\.\d)"
+    release = r"(?<![\w.])0\.\d+\.0(?!\.?\d)"
     return [f"{place}: {found[0]}" for place, found in matches(release, texts)]

@@ -110,7 +110,7 @@ check "it also has the key outside the role" cmp outside now
 
 [ "$values" -lt 10 ] || done_testing
 sed -n '/^Before a second attempt/,/^``/s/^    //p' "$USER_TEST/Documentation/$page" >aside
-sh -e aside >messages 2>&1
+test -s aside && sh -e aside >messages 2>&1
 ok $? "the first cluster is put aside" messages
 before() { :; }
 use_kubeadm
