@@ -81,6 +81,7 @@ static const struct {
 	{ "kernel_read", return_error },
 	{ "kernel_write", return_error },
 	{ "register_pernet_subsys", return_error },
+	{ "shmem_file_write_iter", return_error },
 	{ "udp_sock_create4", return_error },
 	{ "udp_sock_create6", return_error },
 	{ "__xa_alloc_cyclic", return_error },

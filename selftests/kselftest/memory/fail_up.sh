@@ -19,13 +19,13 @@ down()
 
 journal_up()
 {
-	kernel_up 0 --journal "$T/j0" --journal-size 16M --genesis
+	kernel_up 0 --journal "$T/disk/j0" --journal-size 16M --genesis
 }
 
 # Bring the replica down and remove its journal, so that the next start has to create a new one.
 forget()
 {
-	down && rm "$T/j0"
+	down && rm "$T/disk/j0"
 }
 
 up_and_running()
@@ -37,6 +37,8 @@ need_failsites
 check "the module loads after each of its allocations has failed once" \
 	each_fails task unload_module load_module
 
+# failsites knows how tmpfs is written: through the page cache, or directly since Linux 6.6.
+{ mkdir "$T/disk" && mount -t tmpfs none "$T/disk"; } || bail "no tmpfs"
 CLIENTS=100
 make_net 1
 make_conf 4 CheckpointInterval=8 Window=16
@@ -49,6 +51,6 @@ check "an allocation failure in a worker does not stop the instance" \
 	each_fails worker forget up_and_running
 diag "failed: $(wc -l <$FAIL/failed)"
 check "an allocation has failed in a worker's write to the journal" \
-	grep -q "^worker .* kernel_write " $FAIL/failed
+	grep -Eq "^worker .* (kernel_write|shmem_file_write_iter) " $FAIL/failed
 delete
 check "the module is unloaded: nothing of it is in use" wait_until unload_module
