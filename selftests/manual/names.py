@@ -53,7 +53,8 @@ def wrong_findings() -> list[str]:
     listed = set(re.findall(r"^``([a-z-]+)`` ", tree()["Documentation/operate/findings.rst"], re.M))
     reported = set(re.findall(r'(?:PROBLEM|WARNING|NOTE),\s+"([a-z-]+)"', code))
     return [*(f"findings.rst: {each} is missing" for each in sorted(reported - listed)),
-            *(f"findings.rst: {each} is gone" for each in sorted(listed) if f'"{each}"' not in code)]
+            *(f"findings.rst: {each} is gone" for each in sorted(listed)
+              if f'"{each}"' not in code)]
 
 
 def missing_pages() -> list[str]:

@@ -45,17 +45,18 @@ def definitions(name: str) -> list[str]:
 
 
 def compiler_errors(file: str, lines: list[str]) -> str:
-    """Compile the lines after a header or a C file. Of the module's own files, only macros count."""
+    """Compile the lines after a header or a C file. Of the module's files, only macros count."""
     source = f'#include "{file}"\n'
     if re.match("kmod/(?!core/|shared/)", file):
         source = "".join(re.findall(r"^#define \w+\s.*[^\\]\n", tree()[file], re.M))
+    source = '#include <linux/kernel.h>\n#include "lib/util/clock.h"\n' + source
     libraries = subprocess.check_output(["pkg-config", "--cflags", "libnl-genl-3.0"], text=True)
     return subprocess.run(
         ["gcc", "-std=gnu23", "-D_GNU_SOURCE", "-w", "-fsyntax-only", "-Iuserspace/include",
          "-Iuapi", "-Ikmod", "-Iuserspace", "-I.", f"-I{program('../gen')}",
          *libraries.split(), "-xc", "-"],
-        input='#include <linux/kernel.h>\n#include "lib/util/clock.h"\n' + source + "\n".join(lines),
-        cwd=TOP, capture_output=True, text=True, check=False).stderr
+        input=source + "\n".join(lines), cwd=TOP, capture_output=True, text=True,
+        check=False).stderr
 
 
 def wrong_constants() -> list[str]:
@@ -98,14 +99,14 @@ def entries(page: str) -> dict[str, str]:
     def plain(text: str) -> str:
         return " ".join(re.sub(r'(?m)^\.[BIR]+ |\\f[BIRP]|\\|"', "", text).split())
 
-    return {plain(tag): plain(text)
-            for tag, text in re.findall(r"(?s)^\.TP\n(.*?)\n(.*?)(?=^\.(?:TP|SH|SS)|\Z)", page, re.M)}
+    paragraph = r"(?s)^\.TP\n(.*?)\n(.*?)(?=^\.(?:TP|SH|SS)|\Z)"
+    return {plain(tag): plain(text) for tag, text in re.findall(paragraph, page, re.M)}
 
 
 def wrong_settings() -> list[str]:
     plain, by_init = settings()
-    problems = [f"{place}: {found[0]}"
-                for place, found in matches(r"``?(\w+)``?\s+\(`*([^()`]+)`*\s+by\s+default\)", pages())
+    default = r"``?(\w+)``?\s+\(`*([^()`]+)`*\s+by\s+default\)"
+    problems = [f"{place}: {found[0]}" for place, found in matches(default, pages())
                 if found[1] in plain and
                 value_of(found[2]) not in (plain[found[1]], by_init.get(found[1]))]
     page = man_pages()["Documentation/man/pbft-cluster.5"].partition(".SH [Replica]")[0]
