@@ -50,7 +50,7 @@ vm='qemu-system-x86 busybox-static iproute2 kmod xz-utils zstd lz4 dash bash cor
 vm="$vm rsync python3-yaml python3-jsonschema"
 kernels='linux-source gcc make patch flex bison bc libelf-dev libssl-dev xz-utils kmod'
 static="$kernels sparse coccinelle libpython3-dev clang lld llvm shellcheck perl flake8 mypy
-	python3-yaml lua-check"
+	python3-yaml python3-sphinx lua-check"
 install='dkms openssl lintian mmdebstrap'
 deb="$build build-essential debhelper dh-dkms dh-python dpkg-dev python3"
 image='buildah binutils'
