@@ -16,9 +16,13 @@ waits_little()
 {
 	wait_until has_rested $(($(counter 2 rests) + 2)) && first=$(kv revision) &&
 		bench --clients 100 --ops $PUTS >/dev/null || return
-	between=$(($(kv revision) - first - PUTS))
+	# The role also writes while these programs start and end, when nobody waits.
+	between=$(kv log --rev $((first + 1)) | awk -F '\t' -v puts=$PUTS '
+		$3 == 100 { own++; between = heavy }
+		$3 == 101 && own { heavy++ }
+		END { if (own != puts) exit 1; print between + 0 }') || return
 	diag "$between puts of the role beside $PUTS others"
-	[ "$between" -le $((5 * PUTS)) ]
+	[ "$between" -le $((3 * PUTS)) ]
 }
 
 need_module
