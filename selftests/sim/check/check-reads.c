@@ -19,6 +19,22 @@ static void state_bits(struct sim_node *node, u64 seq, u32 key, u64 mask, u64 va
 	b->value |= value & mask;
 }
 
+/*
+ * Make a statement for the batches @first to @last. Successive replies name thousands of the same
+ * batches, so leave out those for which the same statement has just been made.
+ */
+static void state_span(struct sim_node *node, u64 first, u64 last, u32 key, u64 mask, u64 value)
+{
+	struct checker_span *s = &node->sim->checker->answered[key];
+
+	if (s->bits.known != mask || s->bits.value != value || first > s->end || last < s->first)
+		*s = (struct checker_span){ .first = first, .end = first, .bits = { mask, value } };
+	while (s->first > first)
+		state_bits(node, --s->first, key, mask, value, "answers");
+	while (s->end <= last)
+		state_bits(node, s->end++, key, mask, value, "answers");
+}
+
 void check_registers(struct sim_node *node)
 {
 	const struct kv_state *s = &node->app.state;
@@ -56,6 +72,5 @@ void check_read_reply(struct sim_node *node, const struct pbft_reply *m)
 	if (sim->corrupt >> node->id & 1 || checker_maybe_corrupt(sim->checker, node->id, first))
 		return;
 	memcpy(&result, m->result, sizeof(result));
-	for (u64 seq = first; seq <= last; seq++)
-		state_bits(node, seq, read->key, read->mask, le64_to_cpu(result.value), "answers");
+	state_span(node, first, last, read->key, read->mask, le64_to_cpu(result.value));
 }

@@ -22,6 +22,11 @@ struct checker_bits {
 	u64 known, value;
 };
 
+struct checker_span {		/* the batches from @first to before @end have these bits */
+	u64 first, end;
+	struct checker_bits bits;
+};
+
 struct checker_slot {		/* what is known about one sequence number */
 	bool committed, applied, executed, checkpointed, locked;
 	u32 first;		/* the replica that committed it first */
@@ -120,6 +125,7 @@ struct checker {
 	struct sim *sim;
 	struct checker_slot *slots;
 	u64 slot_count, highest;
+	struct checker_span answered[KV_KEYS];	/* by the latest READ-REPLY for each key */
 	struct checker_vote *votes;
 	u32 vote_cap, vote_count;
 	struct checker_node *nodes;
