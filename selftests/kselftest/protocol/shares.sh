@@ -11,18 +11,27 @@ bench() { in_ns c pbft-bench -c "$CONF" --keys "$KEYS" --mvcc -w put --key-space
 
 has_rested() { [ "$(counter 2 rests)" -gt "$1" ]; }
 
-# Without a share, each put would wait for about as many of the role's as that has outstanding.
-waits_little()
+# While another client writes, each batch of the role must be followed by the rest that it has
+# earned. That is 99 times the price of its bytes, or at least 11 ms for each put. The log has the
+# time at which each batch was proposed, and a busy machine only makes the gaps longer.
+role_rests()
 {
-	wait_until has_rested $(($(counter 2 rests) + 2)) && first=$(kv revision) &&
-		bench --clients 100 --ops $PUTS >/dev/null || return
-	# The role also writes while these programs start and end, when nobody waits.
-	between=$(kv log --rev $((first + 1)) | awk -F '\t' -v puts=$PUTS '
-		$3 == 100 { own++; between = heavy }
-		$3 == 101 && own { heavy++ }
-		END { if (own != puts) exit 1; print between + 0 }') || return
-	diag "$between puts of the role beside $PUTS others"
-	[ "$between" -le $((3 * PUTS)) ]
+	first=$(kv revision) && rests=$(counter 2 rests) &&
+		bench --clients 100 --ops $PUTS >/dev/null && wait_until has_rested $((rests + 60)) &&
+		kv log --rev $((first + 1)) >"$T/log" || return
+	awk -F '[\tT:Z]' '
+		$7 != 101 { next }
+		{ now = 1000 * (3600 * $3 + 60 * $4 + $5) }
+		puts && now != then {
+			batches++
+			early += (now - then + 86400000) % 86400000 < 11 * puts
+			puts = 0
+		}
+		{ then = now; puts++ }
+		END {
+			printf "# %d of %d batches of the role came early\n", early, batches
+			exit early || !batches
+		}' "$T/log"
 }
 
 need_module
@@ -41,10 +50,10 @@ check "a role gets a share" submit_change allow heavy write '*' assign 101 heavy
 background heavy ip netns exec "${NS}c" pbft-bench -c "$CONF" --keys "$KEYS" --clients 101 --mvcc -w put \
 	--key-space 4 --value-size 12000 --depth 64 --seconds 3600 --timeout 3600
 
-check "with a kernel primary, another client waits little" waits_little
+check "with a kernel primary, the role rests after each batch" role_rests
 check "no backup has suspected it" [ "$(field 2 view)" -eq 0 ]
 check "the primary hands over" in_ns 0 pbftctl down "$NAME"
 wait_until kv put other 1 || bail "no other primary takes over"
 view=$(field 2 view)
-check "with a userspace primary, another client waits little" waits_little
+check "with a userspace primary, the role rests after each batch" role_rests
 check "the kernel backup has not suspected it" [ "$(field 2 view)" -eq "$view" ]
