@@ -4,7 +4,7 @@
 
 test.sh runs this script. It sets up the machines by the manual's quick start, restarts them in turn
 under load, and saves a snapshot. Then it destroys three machines, and restores the snapshot at new
-addresses. Prints unnumbered TAP.
+addresses. Finally the machines found another cluster from cards. Prints unnumbered TAP.
 """
 import json
 import os
@@ -209,6 +209,30 @@ class Test:
         if "greeting" not in keys or "afterwards" in keys:
             raise Failure("the state is not that of the snapshot")
 
+    def found_from_cards(self) -> None:
+        """Each machine is also the workstation of an organisation that has its name."""
+        owners = {name.replace("m", "n"): machine for name, machine in self.machines.items()}
+        for name, machine in owners.items():
+            machine.run("systemctl disable --now pbft@s && rm -rf cluster && "
+                        f"pbftctl card {name} {name}")
+            self.admin.fetch(machine, f"{name}.card")
+        self.admin.run(f"pbftctl init n?.card {SETTINGS}")
+        meaning = self.admin.run("pbftctl check founding.conf")
+        fingerprint = re.findall(r"fingerprint +(\w{64})", meaning)[0]
+        for name, machine in owners.items():
+            machine.fetch(self.admin, "founding.conf")
+            machine.run(f"pbftctl join founding.conf --fingerprint {fingerprint} && "
+                        f"pbftctl join cluster/{name}.bundle --name t"
+                        + " --userspace" * (name in USERSPACE))
+        for machine in owners.values():
+            self.await_vote(machine, "t")
+        owners["n2"].run("pbft-kv -t 600 put /n2/limit 5000 && "
+                         "pbft-kv -t 600 receipt /n2/limit >proof")
+        owners["n3"].fetch(owners["n2"], "proof")
+        verdict = owners["n3"].run(f"unshare -n pbftctl verify proof --fingerprint {fingerprint}")
+        if not re.search(r"value +5000\nauthor +n2 ", verdict):
+            raise Failure(f"the receipt says:\n{verdict}")
+
     def check_kernels(self) -> None:
         for console in Path().glob("*.console"):
             for lines in splat.find_in_file(str(console)):
@@ -239,6 +263,7 @@ class Test:
             ("a snapshot is saved, and the cluster confirms it", self.save),
             ("three machines are destroyed, and it is restored at new addresses", self.restore),
             ("the old client's key finds all that the snapshot held", self.find_records),
+            ("a cluster is founded from cards, and gives a receipt", self.found_from_cards),
             ("no kernel has warned", self.check_kernels),
         )
         passed = all(self.step(*step) for step in steps)

@@ -39,6 +39,7 @@ put()
 }
 
 same_records() { cat expected written >all && app -q verify all >verify.log; }
+receipt_says() { app receipt "$1" >proof && pbftctl verify proof -c cluster/cluster.conf | grep "$2"; }
 old_app() { "$old/pbft-kv" -c app/cluster.conf -k app/client.key -t 120 "$@"; }
 
 # Write new keys until the file "enough" exists, and list the acknowledged ones in "written".
@@ -121,6 +122,9 @@ put first || bail "the cluster does not answer: $(tail -n 1 log.0)"
 upgrade init
 check "init: the cluster begins a new epoch" agree rekey
 check "init: no record is lost" same_records
+check "init: the cluster file gets the fingerprint" ctl members -c cluster/cluster.conf
+check "init: a record from before the upgrade has a receipt" receipt_says first/50 '^value  *value 50$'
+check "init: that of a later one names its author" receipt_says upgraded/50 '^author .*client '
 stop_all
 
 # ---- a cluster from genconf
