@@ -26,7 +26,6 @@ serve()
 
 restart() { stop "$1" && serve "$@" && votes "$1"; }
 crash() { kill -9 "$(cat "pid.$1")" && within 60 gone "$(cat "pid.$1")"; }
-all_log() { logs 0 "$1" && logs 1 "$1" && logs 2 "$1" && logs 3 "$1"; }
 field_of() { pbftctl show "$(db "$1")" --json | sed -n "s/^ *\"$2\": \"*\([^\",]*\).*/\1/p" | head -n 1; }
 
 # put NAME: store 50 records, the last one with --logged, and read that one back
@@ -41,6 +40,16 @@ put()
 same_records() { cat expected written >all && app -q verify all >verify.log; }
 receipt_says() { app receipt "$1" >proof && pbftctl verify proof -c cluster/cluster.conf | grep "$2"; }
 old_app() { "$old/pbft-kv" -c app/cluster.conf -k app/client.key -t 120 "$@"; }
+
+# all_store VERSION: succeed if all databases have this cluster version. The logs would not do,
+# because a replica may get it by a state transfer. Each attempt brings a checkpoint nearer.
+all_store()
+{
+	old_app put version "$1" || return
+	for m in 0 1 2 3; do
+		pbftd --dump-head --db "$(db $m)" 2>err | grep -qw "version $1" || return
+	done
+}
 
 # Write new keys until the file "enough" exists, and list the acknowledged ones in "written".
 write_keys()
@@ -100,7 +109,7 @@ upgrade()
 	check "$1: both releases still agree" agree_on_state three-new
 	check "$1: the version stays while one replica is old" eval "! grep 'is now $top_version' log.?"
 	check "$1: the last replica is upgraded" restart 2 "$bin"
-	check "$1: the replicas enable version $top_version" all_log "version is now $top_version"
+	check "$1: the replicas enable version $top_version" within 120 all_store "$top_version"
 	check "$1: they agree under its rules" agree_on_state upgraded
 	: >enough
 	check "$1: no write of the old client has failed" wait $writer
@@ -117,7 +126,7 @@ PATH=$old:$PATH
 init_cluster
 for n in 0 1 2 3; do join_machine $n || bail "machine $n cannot join"; done
 PATH=$bin:$PATH
-all_log "version is now $((top_version - 1))" || bail "$old_version does not enable its version"
+within 120 all_store $((top_version - 1)) || bail "$old_version does not enable its version"
 put first || bail "the cluster does not answer: $(tail -n 1 log.0)"
 upgrade init
 check "init: the cluster begins a new epoch" agree rekey
@@ -143,7 +152,7 @@ printf 'early\tvalue\n' >expected
 old_app put early value || bail "the cluster does not answer: $(tail -n 1 log.0)"
 for n in 0 1 2 3; do restart $n "$old" --migrate || bail "replica $n does not restart"; done
 check "genconf: --migrate leads to version $((top_version - 1))" \
-	all_log "version is now $((top_version - 1))"
+	within 120 all_store $((top_version - 1))
 upgrade genconf
 crash 2
 rm -r m2/r/*
