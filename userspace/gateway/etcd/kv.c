@@ -250,30 +250,34 @@ static void submit(struct call *call, const struct pbft_mvcc_request *rq, int er
 void kv_range(struct call *call, const void *request)
 {
 	struct pbft_mvcc_request rq;
+	const int err = from_range(&rq, request);
 
-	submit(call, &rq, from_range(&rq, request));
+	submit(call, &rq, err);
 }
 
 void kv_put(struct call *call, const void *request)
 {
 	struct pbft_mvcc_request rq;
+	const int err = from_put(&rq, request);
 
-	submit(call, &rq, from_put(&rq, request));
+	submit(call, &rq, err);
 }
 
 void kv_delete(struct call *call, const void *request)
 {
 	struct pbft_mvcc_request rq;
+	const int err = from_delete(&rq, request);
 
-	submit(call, &rq, from_delete(&rq, request));
+	submit(call, &rq, err);
 }
 
 void kv_txn(struct call *call, const void *request)
 {
 	struct pbft_mvcc_request rq;
 	struct scratch s = { 0 };
+	const int err = from_txn(&rq, request, call->conn->g->max_txn_ops, &s);
 
-	submit(call, &rq, from_txn(&rq, request, call->conn->g->max_txn_ops, &s));
+	submit(call, &rq, err);
 	scratch_free(&s);
 }
 
