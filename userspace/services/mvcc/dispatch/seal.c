@@ -78,13 +78,15 @@ static int seal(struct mvcc *m, struct mvcc_tree *t, const struct pbft_digest *s
 /* A full store refuses no SEAL, because its owner wants to archive the history before compacting it. */
 int mvcc_op_seal(struct mvcc *m, struct mvcc_reader *r)
 {
-	const struct pbft_slice seed = mvcc_get_bytes(r, PBFT_DIGEST_LEN);
+	const struct pbft_slice bytes = mvcc_get_bytes(r, PBFT_DIGEST_LEN);
+	struct pbft_digest seed;
 	struct mvcc_tree t;
 	int ret = !mvcc_get_done(r) ? PBFT_MVCC_MALFORMED : mvcc_check_auditor(m);
 
 	if (ret || m->op->read || m->small)
 		return ret ?: m->op->read ? MVCC_ORDER : MVCC_BUSY;
-	ret = mvcc_tree_load(m, &t) ?: seal(m, &t, seed.data);
+	memcpy(seed.b, bytes.data, sizeof(seed.b));
+	ret = mvcc_tree_load(m, &t) ?: seal(m, &t, &seed);
 	if (ret)
 		return ret;
 	mvcc_put(m->out, m->revision, 8);
