@@ -214,7 +214,7 @@ specialise()
 }
 
 # model SOURCE TYPE LEN_MAX N_MAX COUNT_MAX UNWIND [LOOPS]: run CBMC on the decoder in the file
-# SOURCE with these bounds, and write its output to $log
+# SOURCE with these bounds, and write its output to $log. CBMC lacks the keywords of C23.
 model()
 {
 	harness=wire beside=
@@ -224,7 +224,7 @@ model()
 		"$here/proofs/prove-$harness.c" "$log.model.c" $beside \
 		-DTYPE="$2" -DLEN_MAX="$3" -DN_MAX="$4" -DCOUNT_MAX="$5" --unwind "$6" \
 		${7:+--unwindset "$7"} -Ikmod -Ikmod/core/base -Ikmod/shared \
-		-Iuserspace/include -Iuapi --unwinding-assertions \
+		-Iuserspace/include -Iuapi -Dbool=_Bool -Dtrue=1 -Dfalse=0 --unwinding-assertions \
 		--slice-formula --drop-unused-functions >"$log" 2>&1
 }
 

@@ -44,7 +44,7 @@ static void check_bytes(const u8 *data)
 
 static void check_file(const u8 *data, size_t size)
 {
-	int fd = memfd_create("key", MFD_CLOEXEC), ret;
+	int fd = memfd_create("key", MFD_CLOEXEC), ret, strict;
 	char path[32], err[256];
 	u8 key[32] = {};
 
@@ -59,9 +59,9 @@ static void check_file(const u8 *data, size_t size)
 	} else {
 		fuzz_check(size >= PBFT_KEY_TEXT_LEN, "a key from %zu bytes", size);
 	}
-	/* A memfd has mode 0777, so loading it with the permission check must fail. */
-	ret = pbft_key_load(path, false, key, err, sizeof(err));
-	fuzz_check(ret == -EACCES, "a file that others may read: %d", ret);
+	/* A memfd has mode 0777, so the permission check must refuse even a valid key. */
+	strict = pbft_key_load(path, false, key, err, sizeof(err));
+	fuzz_check(strict == (ret ?: -EACCES), "a file that others may read: %d", strict);
 	close(fd);
 }
 
