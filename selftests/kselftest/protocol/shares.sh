@@ -11,9 +11,10 @@ bench() { in_ns c pbft-bench -c "$CONF" --keys "$KEYS" --mvcc -w put --key-space
 
 has_rested() { [ "$(counter 2 rests)" -gt "$1" ]; }
 
-# While another client writes, each batch of the role must be followed by the rest that it has
-# earned. That is 99 times the price of its bytes, or at least 11 ms for each put. The log has the
-# time at which each batch was proposed, and a busy machine only makes the gaps longer.
+# Another client is served, and each batch of the role is followed by the rest that it has earned.
+# That is 99 times the price of its bytes, or at least 11 ms for each put. The log has the time at
+# which each batch was proposed. A busy machine only makes the gaps longer, so it can hide a missing
+# rest; pbft-sim-keys checks the rests in simulated time.
 role_rests()
 {
 	first=$(kv revision) && rests=$(counter 2 rests) &&

@@ -47,7 +47,7 @@ all_store()
 {
 	old_app put version "$1" || return
 	for m in 0 1 2 3; do
-		pbftd --dump-head --db "$(db $m)" 2>err | grep -qw "version $1" || return
+		pbftd --dump-head --db "$(db "$m")" 2>err | grep -qw "version $1" || return
 	done
 }
 
