@@ -81,7 +81,7 @@ def main() -> None:
     megabytes, size = map(int, sys.argv[1:] + ["1024", "1000"][len(sys.argv) - 1:])
     pbftctl = f"{BIN}/pbftctl"
     snapshot = [pbftctl, "snapshot"]
-    restore = [*snapshot, "restore", "--db", "db"]
+    restore = [*snapshot, "restore", "--unconfirmed", "--db", "db"]
     with tempfile.TemporaryDirectory() as where:
         os.chdir(where)
         make("made", (megabytes << 20) // (size + 24), size)
@@ -91,7 +91,7 @@ def main() -> None:
                             ",".join(f"{i}=127.0.0.1:{7000 + i}" for i in range(4))], check=True)
         measure("copy", sys.executable, "-c", COPY)
         measure("restore and convert", *restore, "made", "-c", "conf1")
-        measure("save", *snapshot, "save", "./db", "saved")
+        measure("save", *snapshot, "save", "./db", "saved", "--stopped")
         measure("verify", *snapshot, "verify", "saved")
         shutil.rmtree("db")
         measure("restore", *restore, "saved", "-c", "conf2")

@@ -18,6 +18,8 @@
 set -eu
 bin=$(realpath "$1")
 pids=() service=() settings=() size=()
+# After a failure, the daemons would keep their ports.
+trap 'jobs -p | xargs -r kill 2>/dev/null || true' EXIT
 if [ "${2-}" = redis ]; then
 	service=(--service redis)
 elif [ "${2-}" = mvcc ]; then
@@ -196,7 +198,7 @@ if [ "${2-}" = snapshot ] || [ "${2-}" = origin ]; then
 		kv 100 load -
 	kv 100 -0 dump >dump.expected
 	end TERM 0 1 2 3
-	"$bin/pbftctl" snapshot save ./db0 backup --json >saved.json
+	"$bin/pbftctl" snapshot save ./db0 backup --stopped --json >saved.json
 	"$bin/pbftd" --dump-records --db db0 >records.expected
 	rm -r db? j? log?
 	sed -i 's/^Id = 0x.*/Id = 0x0000000000000001/' cluster.conf
@@ -236,7 +238,7 @@ for ((i = 0; i < 1500; i++)); do
 	printf 'item/%05d\t%s\n' "$i" "$(printf "%0$((64 * (1 + i % 7)))d" "$i")"
 done >records
 printf 'na\303\257ve\tvalue with '\''quotes'\'', "more" and trailing space \n' >>records
-kv 101 load records
+kv 101 load --exact records
 # With the argument "packed", put packed requests, which carry several operations, into the journals,
 # including ones with deferred results.
 if [ "${2-}" = packed ]; then
