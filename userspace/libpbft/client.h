@@ -16,7 +16,7 @@ void pbft_client_trust(struct pbft_client *c, u32 replica);
 /* Send from @addr. Call this before the first operation. Return 0 or -errno. */
 int pbft_client_bind(struct pbft_client *c, const struct sockaddr_storage *addr, socklen_t len);
 
-/* Return the cluster of the client's present epoch. */
+/* Return the cluster of the client's present epoch. Any call that receives may free it. */
 const struct pbft_cluster *pbft_client_cluster(const struct pbft_client *c);
 const u8 *pbft_client_public_key(const struct pbft_client *c);
 /* Like pbft_shared_secret(), with the client's key. It needs a cluster that has administrators. */

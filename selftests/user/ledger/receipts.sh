@@ -13,7 +13,7 @@ proves() { alice receipt "$1" >proof && verifies proof; }
 py()
 {
 	PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$USER_TEST/userspace/python LD_LIBRARY_PATH=$USER_TEST/build/lib \
-		python3 "$@"
+		MALLOC_PERTURB_=165 python3 "$@"
 }
 
 init_cluster
@@ -76,6 +76,20 @@ END
 check "the founding file verifies a receipt of the third epoch" proves /bank/empty
 check "which names that epoch" shows '^signed  *in epoch 3 '
 check "the present file verifies one of the first" ctl verify early -c cluster/cluster.conf
+check "a client that has followed one change gets a receipt across the next" py - <<'END'
+import ctypes, subprocess, pbft
+from pbft import receipt
+lib, text, why = receipt.library(), ctypes.c_void_p(), ctypes.create_string_buffer(4096)
+# Client.receipt() would open a new client of libpbft each time.
+with pbft.Client("alice/cluster.conf", "alice/client.key") as owner, \
+        receipt._cluster_file("alice/cluster.conf") as cluster, \
+        owner._session.sibling(cluster) as client:
+    for _ in range(2):
+        subprocess.run(["pbftctl", "apply", "rekey"], check=True, capture_output=True)
+        assert not lib.pbft_receipt_fetch(client, b"/bank/empty", 11, 120 * 10**9,
+                                          ctypes.byref(text), why), why.value
+assert pbft.verify_receipt(ctypes.string_at(text).decode(), "first.conf").epoch == 5
+END
 stop 0
 check "three voters suffice" proves /bank/empty
 

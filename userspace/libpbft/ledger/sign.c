@@ -28,7 +28,7 @@ static int fetch_piece(struct ledger *l, u32 number)
 		       sprintf(line, "\nepoch %u\n", pbft_client_cluster(l->client)->cfg.epoch));
 }
 
-int ledger_fetch_chain_for(struct ledger *l, const struct pbft_trust *trust)
+static int fetch_rosters(struct ledger *l)
 {
 	int ret = 1;
 
@@ -36,14 +36,21 @@ int ledger_fetch_chain_for(struct ledger *l, const struct pbft_trust *trust)
 	buf_clear(&l->rosters);
 	for (u32 number = 0; ret > 0; number++)
 		ret = fetch_piece(l, number);
-	return ret ?: pbft_chain_read(&l->chain, span_of(&l->rosters), trust, l->why);
+	return ret;
+}
+
+int ledger_fetch_chain_for(struct ledger *l, const struct pbft_trust *trust)
+{
+	return fetch_rosters(l) ?: pbft_chain_read(&l->chain, span_of(&l->rosters), trust, l->why);
 }
 
 int ledger_fetch_chain(struct ledger *l)
 {
 	if (pbft_chain_has_epoch(&l->chain, pbft_client_cluster(l->client)->cfg.epoch))
 		return 0;
-	return ledger_fetch_chain_for(l, &(struct pbft_trust){ .file = pbft_client_cluster(l->client) });
+	return fetch_rosters(l) ?:
+	       pbft_chain_read(&l->chain, span_of(&l->rosters),
+			       &(struct pbft_trust){ .file = pbft_client_cluster(l->client) }, l->why);
 }
 
 /* ---- signatures ------------------------------------------------------------------------ */
