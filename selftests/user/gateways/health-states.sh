@@ -8,7 +8,7 @@
 . "$USER_TEST/selftests/user/libjoined.sh"
 
 pages=127.0.1.1:$port
-crowd=2001-2150
+crowd=2002-2151
 
 # The situations, in their order: the function that causes it, /readyz, cluster_up, and the log.
 table='
@@ -16,8 +16,8 @@ serving| 200$|1|listening
 no_quorum|no quorum.* 503$|0|has not answered for 5 s.*no quorum
 no_primary|order no writes.* 503$|0|order no writes
 serving_again| 200$|1|answers again
-share_used_up| 200$|1|role of client 2000 has used up its share
 revoked|key of client 2000 is revoked.* 503$|0|all requests fail: the key
+share_used_up| 200$|1|role of client 2001 has used up its share
 wrong_service|service is not.* 503$|0|does not run the service'
 
 signal() { how=$1 && shift && for m; do kill "-$how" "$(cat "pid.$m")"; done; }
@@ -36,13 +36,14 @@ serving() { gateway "$program" keys/client-2000.key; }
 no_quorum() { signal STOP 0 1; }
 no_primary() { signal CONT 1; }
 serving_again() { signal CONT 0; }
-revoked() { stop crowd && agree revoke 2000; }
-wrong_service() { stop gateway && gateway "$other" app/client.key; }
+# Replicas answer a revoked key for only 2 * Window batches, so this comes before the crowd's load.
+revoked() { agree revoke 2000; }
+wrong_service() { signal KILL crowd && stop gateway && gateway "$other" app/client.key; }
 
 # Each of these puts earns the role a rest of 50 ms or more, and the gateway waits for them all.
 share_used_up()
 {
-	agree share crowd 1 || return
+	stop gateway && gateway "$program" keys/client-2001.key && agree share crowd 1 || return
 	pbft-bench -c cluster/cluster.conf --keys keys --clients "$crowd" -w put --value-size 50000 \
 		--key-space 10 -s 600 -t 600 >log.crowd 2>&1 &
 	echo $! >pid.crowd
