@@ -48,13 +48,13 @@ static void fill(u32 count, u32 size)
 	}
 }
 
-static void large_deletion(size_t memory)
+static void large_deletion(u32 keys, u32 size, size_t memory)
 {
 	struct watcher a, all, one, z;
 	u64 reads;
 
 	direct_open(1u << 30);
-	fill(KEYS, SIZE);
+	fill(keys, size);
 	pbft_mvcc_set_memory_limit(direct.m, memory);
 	watch(&a, "a", "", 0, PBFT_MVCC_PREV_KV);
 	watch(&all, "m", "n", 0, PBFT_MVCC_PREV_KV);
@@ -66,12 +66,12 @@ static void large_deletion(size_t memory)
 	PUT("z", "");
 	direct_run(2 * DIRECT_TIMEOUT);
 	ok(!a.err && !z.err && z.events == 1 && z.reads - reads < 20,
-	   "a watch does not wait for the 16 MB of previous values that another one needs");
-	ok(!one.err && one.events == 1 && one.bytes == SIZE, "a watch of one deleted key gets its value");
-	if (memory < KEYS * SIZE)
+	   "a watch does not wait for the previous values that another one needs");
+	ok(!one.err && one.events == 1 && one.bytes == size, "a watch of one deleted key gets its value");
+	if (memory < keys * size)
 		ok(all.err == -EFBIG && !all.events, "only the watch that exceeds the memory limit ends");
 	else
-		ok(!all.err && all.bytes == KEYS * SIZE, "the other watch gets them all");
+		ok(!all.err && all.bytes == keys * size, "the other watch gets them all");
 	direct_close();
 }
 
@@ -226,8 +226,10 @@ static void paced_lists(void)
 
 int main(void)
 {
-	large_deletion(SIZE_MAX);
-	large_deletion(4 << 20);
+	large_deletion(KEYS, SIZE, SIZE_MAX);
+	large_deletion(KEYS, SIZE, 4 << 20);
+	/* These values are not fetched apart, but come with the events. */
+	large_deletion(9000, MVCC_INLINE, SIZE_MAX);
 	large_values();
 	idle_watches();
 	sorted_ranges();
