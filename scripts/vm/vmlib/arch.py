@@ -28,7 +28,9 @@ class Host:
             if "not found" in line:
                 raise VmError(f"{path}: missing library:{line}")
             found += [word for word in line.split() if word.startswith("/")][:1]
-        return {library: library for library in found}
+        # The guest has no ld.so.conf, so its loader searches only the default directories.
+        return {library if library.startswith(("/lib", "/usr/lib"))
+                else "/usr/lib/" + os.path.basename(library): library for library in found}
 
     def agent(self) -> str:
         return str(helper(self.prefix + "agent", "guest/agent.c", static=True, prefix=self.prefix))
