@@ -261,6 +261,20 @@ static void test_bind_fetching(void)
 	peers_stop(&p);
 }
 
+static void test_bind_without_state(void)
+{
+	peers_start(&p, true);
+	peers_run_to(&p, 1);
+	pbft_unbind(p.core);
+	peers_forget(&p);
+	ok(!pbft_bind(p.core, p.now, PBFT_NO_STATE), "an application without a state can bind");
+	peers_drain(&p);
+	ok(peers_status(&p).fetching && !p.out[PBFT_OUT_APPLY], "it gets no batch to execute");
+	others_checkpoint(2, 't');
+	ok(p.fetch == 2, "it fetches the first checkpoint that its peers have, however near that is");
+	peers_stop(&p);
+}
+
 int main(void)
 {
 	test_answers();
@@ -272,5 +286,6 @@ int main(void)
 	test_differs(false);
 	test_wrong_state();
 	test_bind_fetching();
+	test_bind_without_state();
 	return done_testing();
 }

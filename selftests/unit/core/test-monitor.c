@@ -345,6 +345,37 @@ static void test_stalled_disks(void)
 	end();
 }
 
+static bool is_told_held_back(void)
+{
+	const struct pbft_report ask = {
+		.hdr.sender = cpu_to_le32(PEERS_CLIENT), .kind = PBFT_REPORT_ASK,
+	};
+	struct pbft_reports out = { 0 };
+	bool told;
+
+	pbft_report_recv(w, p.core, p.now, &ask, &out);
+	told = ((struct pbft_report *)out.answer->data)->client_drop == PBFT_REPORT_HELD_BACK;
+	take(&out);
+	return told;
+}
+
+static void test_held_back(void)
+{
+	const struct pbft_result rest = { .data = "", .cost = 50, .rest = { .share = 1, .us = 1000 } };
+	const struct peers_batch first = peers_one(1, 1);
+
+	begin();
+	peers_enter(&p, 1, 0, 0);
+	peers_commit(&p, 1, &first);
+	pbft_executed(p.core, p.now, 1, &rest, 1);
+	ok(!is_told_held_back(), "a client without a waiting request is not told of its role's rest");
+	peers_request(&p, PEERS_CLIENT, 2, 8);
+	ok(is_told_held_back(), "one whose request waits is told");
+	p.now += 2 * p.cfg.t_base;
+	ok(!is_told_held_back(), "a wait that outlasts the rest by a timeout is not blamed on it");
+	end();
+}
+
 int main(void)
 {
 	const u8 key[32] = { 1 };
@@ -355,6 +386,7 @@ int main(void)
 	test_state();
 	test_times();
 	test_stalled_disks();
+	test_held_back();
 	ok(pbft_key_checksum(1, key) != pbft_key_checksum(2, key),
 	   "the checksum of a key depends on its owner's id");
 	return done_testing();
