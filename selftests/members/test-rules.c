@@ -108,6 +108,8 @@ static void count_warning(const char *text)
 	warnings++;
 }
 
+static bool kept_r;	/* the last restore has given its client the role "r" */
+
 /* Restore with the key number @key as the only client @id. Does that client get a role? */
 static bool restores_role(u32 id, u32 key)
 {
@@ -128,6 +130,7 @@ static bool restores_role(u32 id, u32 key)
 	if (pbft_restored_members(&restored, &info, &o, err))
 		abort();
 	has_role = pbft_members_role(&restored, id);
+	kept_r = has_role && !strcmp(pbft_members_role(&restored, id)->name, "r");
 	pbft_members_free(&restored);
 	return has_role;
 }
@@ -155,7 +158,8 @@ static void test_clients(void)
 	change("allow r write a assign 101 r rekey");
 	ok(m.next && restores_role(101, 101) && !warnings, "a restore keeps a role, also amid a change");
 	ok(restores_role(100, 101) && !restores_role(101, 100), "the role follows the key to another id");
-	ok(restores_role(101, 500) && warnings, "a new key gets the role of its id, with a warning");
+	ok(restores_role(101, 500) && kept_r && warnings,
+	   "a new key gets the role of its id, with a warning");
 	ok(restores_role(500, 500) && warnings, "a new client is restricted, with a warning");
 	ok(restores_role(100, 500), "so is a new key for an unrestricted id");
 	ok(!restores_without_admins(), "a cluster that cannot keep the roles is refused");

@@ -514,6 +514,7 @@ int main(void)
 	test_idle();
 	test_move();
 	test_dropped(1, 0);
+	test_dropped(2, 0);
 	test_dropped(4, 0);
 	test_dropped(3, -ENODATA);
 	return done_testing();

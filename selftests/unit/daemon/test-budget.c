@@ -101,6 +101,10 @@ static void test_mvcc_work(void)
 	rq_add(HOSTILE + 2, requests(COMPARE, 1));
 	ok(code_of(rq_call(OTHER, requests(COMPARE, 1))) == MVCC_BUSY,
 	   "the large work of a third key waits for another batch");
+	page = rq_call(OTHER, list()).len;
+	rq_add(HOSTILE, requests(COMPARE, 1));
+	rq_add(HOSTILE + 2, requests(COMPARE, 1));
+	ok(rq_call(OTHER, list()).len == page, "their work does not shorten the third key's LIST");
 	rq_add(HOSTILE, rq_packed(requests(COMPARE, 40), 64));
 	ok(!code_of(rq_call(OTHER, requests(DELETE_ALL, 1))),
 	   "after one key's worst, another deletes the most keys allowed in the same batch");
@@ -111,6 +115,7 @@ static void test_mvcc_work(void)
 	rq_add(HOSTILE, requests(COMPARE, 64));
 	rq_add(HOSTILE + 2, requests(COMPARE, 64));
 	ok(rq_contains(rq_call(OTHER, list()), "last"), "other keys cannot make a LIST fail");
+	fill(0, 1000);
 	rq_add(HOSTILE, requests(COMPARE, 64));
 	ok(!code_of(rq_call(HOSTILE, requests(PUT_EMPTY, 64))), "plain puts run beyond the budget");
 }
