@@ -456,6 +456,28 @@ static void switch_while_counting(void)
 	direct_close();
 }
 
+/* pbft-convert replays old journals by these rules. */
+static void old_versions(void)
+{
+	const u8 nothing[] = { MVCC_MAGIC_LONG, MVCC_OP_REQUESTS };
+	const u8 revoke[10] = { MVCC_MAGIC, PBFT_MVCC_REVOKE, 7 };
+
+	open_without_ticks();
+	pbft_store_enable_version(direct.st, 2);
+	ok(direct_execute(RAW, nothing, sizeof(nothing)).p[0] != MVCC_MAGIC,
+	   "version 2 does not know the operations with long keys");
+	pbft_store_enable_version(direct.st, 3);
+	ok(direct_execute(RAW, nothing, sizeof(nothing)).p[0] == MVCC_MAGIC, "version 3 does");
+	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 1000);
+	fill('a', MANY, 7, 0);
+	fill('b', MANY, 7, 7);
+	for (u32 i = 0; i < 100 && !direct_records(MVCC_DELETION); i++)
+		raw_delete(TEXT("a"), TEXT("b"));
+	ok(direct_execute(RAW, revoke, sizeof(revoke)).p[1] == MVCC_BUSY && keys_of(7) == MANY,
+	   "there a large lease waits for the large deletion before it");
+	direct_close();
+}
+
 static void restored_revisions(void)
 {
 	s64 revision[2];
@@ -485,6 +507,7 @@ int main(void)
 	two_unwatched_deletions();
 	long_lease();
 	switch_while_counting();
+	old_versions();
 	restored_revisions();
 	return done_testing();
 }

@@ -106,6 +106,28 @@ static void test_blame(void)
 	peers_stop(&p);
 }
 
+/* Is a key still timed after its request has waited in vain for replica 1, and then for @second? */
+static bool is_timed_after(u32 second)
+{
+	bool timed;
+
+	start_as_backup();
+	peers_request(&p, OTHER_KEY, 1, 8);
+	time_out(true);
+	p.core->view++;
+	p.core->proposer = second;
+	time_out(true);
+	timed = pbft_client_may_blame(p.core, client(OTHER_KEY));
+	peers_stop(&p);
+	return timed;
+}
+
+static void test_same_proposer(void)
+{
+	ok(!is_timed_after(2), "a key that has outlasted f + 1 proposers is not timed for a while");
+	ok(is_timed_after(1), "it is if one proposer has failed twice, as it can with Turn");
+}
+
 static void test_refusal(void)
 {
 	const struct peers_batch refusal = peers_one(0, 1);
@@ -168,6 +190,7 @@ int main(void)
 {
 	test_probation();
 	test_blame();
+	test_same_proposer();
 	test_refusal();
 	test_offers();
 	return done_testing();
