@@ -179,6 +179,10 @@ static void test_splits(void)
 	direct.client->flow.bulk.bytes = 2 << 20;
 	begin_counting();
 	ok(list_in_pages(30000, 100, 0) && round_trips() < 20, "80 pages of small values are read many at once");
+	direct.read_bytes = 0;
+	ok(!CALL(PBFT_MVCC_RANGE, PBFT_MVCC_NO_COUNT, ALL, .limit = 2000) &&
+	   direct_response->n_kvs == 2000 && direct.read_bytes < 2100 * (MVCC_VERSION_SIZE + 106),
+	   "no key is read beyond a limit");
 	for (u32 i = 0; i < 30; i++) {
 		const struct pbft_mvcc_request rq = {
 			PBFT_MVCC_RANGE, flags[i % 3], ALL, .revision = direct_revision(),
