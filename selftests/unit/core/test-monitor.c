@@ -361,7 +361,9 @@ static bool is_told_held_back(void)
 
 static void test_held_back(void)
 {
-	const struct pbft_result rest = { .data = "", .cost = 50, .rest = { .share = 1, .us = 1000 } };
+	const struct pbft_result rest = {
+		.data = "", .cost = 50, .rest = { .share = 1, .us = 1000 },
+	};
 	const struct peers_batch first = peers_one(1, 1);
 
 	begin();

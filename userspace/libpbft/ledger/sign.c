@@ -50,7 +50,8 @@ int ledger_fetch_chain(struct ledger *l)
 		return 0;
 	return fetch_rosters(l) ?:
 	       pbft_chain_read(&l->chain, span_of(&l->rosters),
-			       &(struct pbft_trust){ .file = pbft_client_cluster(l->client) }, l->why);
+			       &(struct pbft_trust){ .file = pbft_client_cluster(l->client) },
+			       l->why);
 }
 
 /* ---- signatures ------------------------------------------------------------------------ */
