@@ -59,7 +59,7 @@ containers="$build $image bubblewrap dnsmasq-base etcd-server etcd-client iprout
 torture="$build python3 python3-etcd3 iproute2 util-linux mount git"
 arm64='clang-22 gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-system-arm mmdebstrap'
 docs='python3-sphinx python3-myst-parser mandoc'
-bench='valgrind gnuplot-nox python3'
+bench='valgrind gnuplot-nox python3 time'
 peers='etcd-server nghttp2-client busybox-static'
 etcd='etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3 patroni python3-etcd
 	postgresql openssl curl'

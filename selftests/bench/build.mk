@@ -3,11 +3,10 @@
 
 bench := selftests/bench
 
-progs += $(addprefix bench-,insn insn-client checkpoint fill)
+progs += $(addprefix bench-,insn insn-client checkpoint)
 bench-insn-src = $(bench)/insn.c $(bench)/insn-count.c
 bench-insn-client-src = $(bench)/insn-client.c
 bench-checkpoint-src = $(bench)/checkpoint.c
-bench-fill-src = $(bench)/fill.c
 progs += wan-link
 wan-link-src = $(bench)/wan-link.c
 
@@ -26,17 +25,17 @@ bench-distance: bench-rival
 	$(with-rival) B=$(B) $(bench)/distance.py $(ARGS)
 
 .PHONY: bench-keys
-## bench-keys: measure a put with a thousand to ten million keys; ARGS goes to keys.py
-bench-keys: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench bench-fill)
+## bench-keys: measure a put with a thousand to four million keys; ARGS goes to keys.py
+bench-keys: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench)
 	B=$(B) $(bench)/keys.py $(ARGS)
 
 .PHONY: bench-faults
 ## bench-faults: measure what a faulty replica or client costs (6 minutes); ARGS goes to faults.py
-bench-faults:
+bench-faults: bench-rival
 	scripts/deps.sh torture peers
 	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-etcd \
 		pbft-sim-drag pbft-sim-keys faulty-client faulty-backup torture-inject.so)
-	B=$(B) $(bench)/faults.py $(ARGS)
+	$(with-rival) B=$(B) $(bench)/faults.py $(ARGS)
 
 .PHONY: bench-insn
 ## bench-insn: compare the instruction counts with insn.txt; UPDATE=1 rewrites that
@@ -64,8 +63,7 @@ bench-machines:
 ## bench-targets: measure the manual's figures (40 minutes); PARTS names some of targets.py
 bench-targets: bench-rival
 	scripts/deps.sh build bench peers etcd
-	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-etcd bench-fill \
-		wan-link)
+	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-etcd wan-link)
 	$(with-rival) B=$(B) $(if $(PARTS),$(bench)/targets.py $(PARTS),$(bench)/targets.sh)
 
 .PHONY: bench-peers bench-crash bench-encrypt
@@ -95,10 +93,12 @@ bench-profile:
 .PHONY: bench-ledger
 ## bench-ledger: measure receipts, archives and signed backups, with up to a million entries
 bench-ledger: $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-bench)
+	scripts/deps.sh bench
 	PBFT_BIN=$(B)/bin $(bench)/ledger.sh
 
 .PHONY: bench-snapshot
 ## bench-snapshot: measure saving and restoring 1 GB, and how saving affects clients
-bench-snapshot: $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-bench bench-fill)
+bench-snapshot: $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-bench)
+	scripts/deps.sh bench
 	PBFT_BIN=$(B)/bin $(bench)/snapshot.py
 	PBFT_BIN=$(B)/bin $(bench)/snapshot-load.sh

@@ -24,8 +24,7 @@ from faulty_cluster import (BIN, CLIENTS, FAULTY_CLIENT, PBFTD, Cluster, Served,
 from faulty_tables import Row, Table, figure, tables, update_page       # noqa: E402
 from faulty_tenant import LOADS, Tenants, Waits, on_etcd, on_replicas   # noqa: E402
 from joined import Joined                                               # noqa: E402
-from local import BUILD, MEMORY, Failed, run, stop                      # noqa: E402
-from storage import RELEASE, versions                                   # noqa: E402
+from local import BUILD, HERE, MEMORY, Failed, run, stop                # noqa: E402
 
 PATIENCE = 8    # after so many times Timeout, a slow primary counts as not replaced
 MOST_WAIT = 0.6     # the target for the longest wait beside a fault, in Timeout
@@ -247,13 +246,17 @@ def trickle(workload: str, stack: ExitStack, options: Options) -> Iterator[Row]:
 
 
 def upgrade(stack: ExitStack, options: Options) -> Iterator[Row]:
-    new, old = (directory / "pbftd" for directory in versions())
-    cluster, seconds = Cluster(stack, daemons=[old, new, old, new]), 10 * options.seconds
+    release, commit = run([HERE.parent / "released/lookup", "previous"]).split()
+    tree = BUILD / f"bench/release-{commit}"
+    run(["env", f"RELEASE={commit}", HERE.parents[1] / "scripts/build-release", tree,
+         "build/bin/pbftd"])
+    cluster = Cluster(stack, daemons=[tree / "build/bin/pbftd", PBFTD] * 2)
+    seconds = 10 * options.seconds
     view = cluster.view()
     cluster.start_faulty_client("writes")
     cluster.puts(seconds, one_key=True)
     views = cluster.view() - view
-    yield other(f"{EXPENSIVE['writes']}, with two replicas of {RELEASE}",
+    yield other(f"{EXPENSIVE['writes']}, with two replicas of {release}",
                 f"{views} view changes in {seconds:g} s", "2", views <= 2)
 
 

@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from local import BUILD, Failed, Servers, free_ports, run
+from local import BUILD, Failed, Result, Servers, free_ports, run
 
 FIRST_CLIENT = 100
 
@@ -106,6 +106,9 @@ class Joined(Servers):
         return [self.programs / "pbft-bench", "-c", self.conf, "--keys", self.dir, "--clients",
                 f"{FIRST_CLIENT}-{FIRST_CLIENT + clients - 1}", *options]
 
+    def load(self, work: str, clients: int, *options: object) -> Result:
+        return dict(json.loads(run(self.bench(clients, "--json", "-", "-w", work, *options))))
+
     def written(self, i: int) -> int:
         """Return the bytes that a daemon has passed to write(). Datagrams do not count."""
         return int(Path(f"/proc/{self.pid(i)}/io").read_text().partition("wchar:")[2].split()[0])
@@ -128,6 +131,14 @@ class Joined(Servers):
                     at = data.find(boot, at + 1)
             os.fsync(file.fileno())
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def started(stack: ExitStack, parent: Path, clients: int = 1) -> Joined:
+    cluster = Joined(stack, parent)
+    cluster.start_all()
+    if clients > 1:
+        cluster.add_clients(clients)
+    return cluster
 
 
 def go_program(source: Path) -> Path:

@@ -2,9 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0
 """Measure how the cost of a put depends on the number of keys.
 
-Each size gets a cluster of four userspace replicas with journals, whose files are in memory. 64
-clients overwrite random keys. The clusters take turns, so that a disturbance affects all sizes.
-Ten million keys need 13 GB of memory.
+Each size gets the four userspace replicas of pbftctl init, with their files in memory. 64 clients
+overwrite random keys. The clusters take turns, so that a disturbance affects all sizes.
 """
 import argparse
 import shutil
@@ -14,11 +13,12 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-from local import BUILD, MEMORY, Failed, Replicas, Result, cpu_seconds, run
+from joined import started
+from local import BUILD, MEMORY, Failed, Result, cpu_seconds
 
 REPLICAS = 4
 CLIENTS = 64
-BYTES_PER_KEY = 200
+BYTES_PER_KEY = 700
 # Memory that a replica needs without any keys, mostly its journal.
 BYTES_PER_REPLICA = 300 << 20
 # The targets, by number of keys: the largest acceptable ratios of processor time and of the 99th
@@ -32,18 +32,13 @@ class Sample(NamedTuple):
     per_second: float
 
 
-class Cluster(Replicas):
+class Cluster:
     def __init__(self, stack: ExitStack, memory: Path, keys: int) -> None:
-        super().__init__(stack, memory, ["Timeout=10s", "Heartbeat=600s"], REPLICAS)
-        self.keys = keys
-        cluster_id = self.conf.read_text().partition("Id = ")[2].split()[0]
-        run([BUILD / "bin/bench-fill", self.dir / "db-0", cluster_id, keys])
-        for i in range(1, REPLICAS):
-            shutil.copytree(self.dir / "db-0", self.dir / f"db-{i}")
-        self.start()
+        self.replicas, self.keys = started(stack, memory, CLIENTS), keys
+        self._load("--ops", keys, "-d", 64, "--sequential", clients=1)
 
-    def _load(self, *options: object) -> Result:
-        return self.bench("put", CLIENTS, "--key-space", self.keys, "--warmup", 0, *options)
+    def _load(self, *options: object, clients: int = CLIENTS) -> Result:
+        return self.replicas.load("put", clients, "--key-space", self.keys, "--warmup", 0, *options)
 
     def warm_up(self) -> None:
         """Run puts until the daemons have mapped their databases and the files have stopped
@@ -52,7 +47,7 @@ class Cluster(Replicas):
         self._load("--ops", 30000 + self.keys // 100)
 
     def measure(self, seconds: float) -> Sample:
-        backups = [daemon.pid for daemon in self.processes.values()][1:]
+        backups = [self.replicas.pid(i) for i in range(1, REPLICAS)]
         before = sum(map(cpu_seconds, backups))
         result = self._load("--seconds", seconds)
         used = (sum(map(cpu_seconds, backups)) - before) / len(backups)
@@ -82,7 +77,8 @@ def report(samples: dict[int, list[Sample]]) -> str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--keys", type=int, nargs="+", default=[1000, 10**6, 10**7], metavar="N")
+    parser.add_argument("--keys", type=int, nargs="+", default=[1000, 10**6, 4 * 10**6],
+                        metavar="N")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=4, help="of one round for one size")
     parser.add_argument("--memory", type=Path, default=MEMORY, metavar="DIR")

@@ -119,21 +119,6 @@ class Replicas(Servers):
              "-o", self.conf, *(f"--set={key}={value}" for key, value in chosen.items()),
              "--replica", ",".join(f"{i}={host}:{port}" for i, port in enumerate(self.ports))])
 
-    def add_admin(self) -> None:
-        """Give the cluster an administrator, before start()."""
-        run([BUILD / "bin/pbftctl", "genkey", self.dir / "admin.key"])
-        self.conf.write_text(self._ctl("found", "--admin", self.dir / "admin.key",
-                                       *sorted(self.dir.glob("replica-?.key"))))
-
-    def change(self, *steps: str) -> None:
-        path = self.dir / "change"
-        path.write_text(self._ctl("change", *steps))
-        self._ctl("sign", path, "-k", self.dir / "admin.key")
-        self._ctl("submit", path, "-k", self.dir / "client-100.key")
-
-    def _ctl(self, *words: object) -> str:
-        return run([BUILD / "bin/pbftctl", *words, "-c", self.conf])
-
     def store(self, i: int) -> list[object]:
         """Return the options that give replica @i the key-value store and a journal."""
         return ["--db", self.dir / f"db-{i}", "--journal", self.dir / f"journal-{i}"]

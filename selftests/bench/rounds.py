@@ -1,16 +1,26 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Measurements that take turns, and the Markdown table of their ratios."""
+"""Measurements that take turns, and the Markdown tables of their figures and ratios."""
 import os
 import statistics
 from collections.abc import Callable, Iterator
 
 ROUNDS = int(os.environ.get("ROUNDS", "5"))
 TIMES = 0.5, 1.5    # seconds of warm-up and of measurement
+TIMED = "--warmup", TIMES[0], "--seconds", TIMES[1]
 
 
 def table(ours: str, theirs: str) -> Iterator[str]:
     yield f"| | {ours} | {theirs} | ratio | range of the rounds |"
     yield "|---|---|---|---|---|"
+
+
+def figures(unit: str) -> Iterator[str]:
+    yield f"| | {unit} | range of the rounds |"
+    yield "|---|---|---|"
+
+
+def figure(name: str, rounds: list[float]) -> str:
+    return f"| {name} | {statistics.median(rounds):.0f} | {min(rounds):.0f} to {max(rounds):.0f} |"
 
 
 def row(name: str, ours: list[float], theirs: list[float], digits: int, aim: float = 0,

@@ -1,18 +1,18 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Measure the throughput of 64 writers while a replica saves snapshots, relative to their throughput
-# without snapshots. The store has KEYS values of 100 bytes. The result is the median of ROUNDS
-# alternating measurements.
-# shellcheck disable=SC2119 # no options
+# Measure how long a replica of pbftctl init takes to save KEYS values of 100 bytes, and the throughput
+# of 64 writers while it saves them again and again, relative to their throughput without snapshots.
+# That ratio is the median of ROUNDS alternating measurements.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
+# shellcheck source=selftests/user/libjoined.sh
+. "$USER_TEST/selftests/user/libjoined.sh"
 
 ROUNDS=${ROUNDS:-5} KEYS=${KEYS:-2000000}
 
 rate()
 {
-	"$bin/pbft-bench" -c cluster.conf --keys keys --clients 100-163 -w put --key-space "$KEYS" \
-		-s 2 --warmup 0.3 -j - 2>load.log |
+	pbft-bench --clients 64 -w put --key-space "$KEYS" -s 2 --warmup 0.3 -j - 2>load.log |
 		sed -n 's/.*"throughput": *\([0-9.]*\).*/\1/p' | head -n 1
 }
 
@@ -20,15 +20,20 @@ keep_saving()
 {
 	until [ -e enough ]; do
 		rm -f backup
-		"$bin/pbftctl" snapshot save ./db.1 backup >>saves 2>save.log || return
+		pbftctl snapshot save "$(db 1)" backup >>saves 2>save.log || return
 	done
 }
 
-client_ids=100-163
-plain_cluster ReadOnly=yes
-"$bin/bench-fill" db.0 "$(sed -n 's/^Id = //p' cluster.conf | head -n 1)" "$KEYS" || exit 1
-for i in 1 2 3; do cp -r db.0 db.$i; done
-start_all
+ctl init "$(machine 0)" "$(machine 1)" "$(machine 2)" "$(machine 3)" || bail "$(cat err)"
+for n in 0 1 2 3; do
+	pbftctl join "$(bundle $n)" --userspace --dir m$n >command.$n && run $n --journal-size 256M
+done
+pbft-kv put first 1 || bail "the cluster does not answer"
+pbft-bench -w put --key-space "$KEYS" --ops "$KEYS" --sequential -d 64 --warmup 0 >out ||
+	bail "the store was not filled"
+/usr/bin/time -f 'saving takes %e s and %M KB' pbftctl snapshot save "$(db 1)" backup ||
+	bail "the snapshot was not saved"
+echo "it has $(($(wc -c <backup) / 1000000)) MB"
 rate >/dev/null
 for _ in $(seq "$ROUNDS"); do
 	alone=$(rate)

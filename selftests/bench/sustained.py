@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from joined import Joined
-from local import BUILD, ETCD, Failed, Peer, Servers, cpu_seconds, run
+from local import ETCD, Failed, Peer, Servers, cpu_seconds, run
 from rounds import ROUNDS
 
 RETAIN = "1s"
@@ -98,9 +98,9 @@ def measure(servers: Servers, endpoint: str, load: Load,
     return rounds
 
 
-def on_replicas(parent: Path, load: Load, programs: Path = BUILD / "bin") -> list[Round]:
+def on_replicas(parent: Path, load: Load) -> list[Round]:
     with ExitStack() as stack:
-        cluster = Joined(stack, parent, programs=programs, retain=RETAIN)
+        cluster = Joined(stack, parent, retain=RETAIN)
         cluster.start_all()
         cluster.start_gateway()
         rounds = measure(cluster, cluster.endpoint, load,
