@@ -60,7 +60,7 @@ bench-machines:
 	$(if $(ARGS),,$(bench)/chart.py $(B)/bench/machines.md $(B)/bench/machines.svg)
 
 .PHONY: bench-targets
-## bench-targets: measure the manual's figures (40 minutes); PARTS names some of targets.py
+## bench-targets: measure the manual's figures (30 minutes); PARTS names some of targets.py
 bench-targets: bench-rival
 	scripts/deps.sh build bench peers etcd
 	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench pbft-etcd wan-link)
