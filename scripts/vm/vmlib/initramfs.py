@@ -23,7 +23,7 @@ KMOD_NAMES = ["modprobe", "insmod", "rmmod", "lsmod", "modinfo", "depmod"]
 # Kernel modules, with all they depend on; whatever pbft.ko needs comes on top.
 MODULES = """
     virtio_pci virtio_console virtio_rng virtio_net virtio_blk ext4
-    udp_tunnel ip6_udp_tunnel veth bridge dummy ifb macvlan vrf
+    udp_tunnel ip6_udp_tunnel veth bridge dummy ifb macvlan vrf tcp_diag
     sch_netem sch_tbf sch_fq sch_htb sch_ingress cls_u32 cls_matchall act_mirred
     libcurve25519 curve25519-x86_64 hmac sha256-ssse3 sha256_generic cmac aesni-intel
     gcm ctr ghash-generic ghash-ce aes-ce-blk
