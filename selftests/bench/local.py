@@ -109,15 +109,14 @@ FILE_DEFAULTS = {"ReadOnly": "no", "Encrypt": "no", "Mac": "siphash128", "BatchB
 class Replicas(Servers):
     """A cluster of userspace replicas, with these settings and the clients from 100 on."""
 
-    def __init__(self, stack: ExitStack, parent: Path, settings: Iterable[str], n: int = 4,
-                 host: str = "127.0.0.1") -> None:
+    def __init__(self, stack: ExitStack, parent: Path, settings: Iterable[str], n: int = 4) -> None:
         super().__init__(stack, parent)
         self.conf = self.dir / "cluster.conf"
         self.ports = free_ports(n, socket.SOCK_DGRAM)
         chosen = {**FILE_DEFAULTS, **dict(setting.split("=", 1) for setting in settings)}
         run([BUILD / "bin/pbftctl", "genconf", "--clients", "100-355", "--keys", self.dir,
              "-o", self.conf, *(f"--set={key}={value}" for key, value in chosen.items()),
-             "--replica", ",".join(f"{i}={host}:{port}" for i, port in enumerate(self.ports))])
+             "--replica", ",".join(f"{i}=127.0.0.1:{port}" for i, port in enumerate(self.ports))])
 
     def store(self, i: int) -> list[object]:
         """Return the options that give replica @i the key-value store and a journal."""

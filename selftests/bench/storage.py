@@ -24,7 +24,7 @@ VALUE, MISSED = 1900, 18000     # bytes; a minute of make soak
 
 
 def put(cluster: Joined, keys: int, count: int, *options: object) -> None:
-    run(cluster.bench(1, "-w", "put", "--warmup", 0, "--key-space", keys, "--ops", count, *options))
+    cluster.load("put", 1, "--warmup", 0, "--key-space", keys, "--ops", count, *options)
 
 
 def restart() -> Iterator[str]:
